@@ -218,7 +218,7 @@ pub(crate) fn print_usage_error(refusal: &clap::Error) -> ExitCode {
 }
 
 /// A line that fails does not hide those behind it; the first failure is answered at the end.
-fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Failure> {
+pub(crate) fn lines(lines: impl Iterator<Item = Result<Vec<u8>, Failure>>) -> Result<(), Failure> {
     let mut out = io::BufWriter::new(io::stdout().lock());
     let mut missing = Ok(());
     progress::before_stream();

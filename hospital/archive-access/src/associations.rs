@@ -1,60 +1,32 @@
 //! The DICOM associations that archived images were sent in. Only they have the transfer syntax of
 //! an image, and they may have begun long before the selected period.
 
-use std::collections::HashMap;
-
 use archive::reader::{Archive, ObjectInfo};
 use common::error::Error;
 use envelope::id::FlowId;
 use protocols::dicom::association::Association;
 
 use crate::reading::Decryptor;
-use crate::selection::{handshakes, label};
-use crate::several::Origins;
+use crate::selection::handshakes::Handshakes;
+use crate::selection::label;
+use crate::several::Listed;
 
 /// The A-ASSOCIATE-RQ and -AC of flows.
 #[derive(Default)]
-pub(crate) struct Associations {
-    requests: HashMap<FlowId, ObjectInfo>,
-    answers: HashMap<FlowId, ObjectInfo>,
-}
+pub(crate) struct Associations(Handshakes<2>);
 
 impl Associations {
-    /// Finds those of the images among `objects`, which are of `device` where it is named.
-    pub(crate) fn find(
-        archive: &Archive,
-        device: Option<&str>,
-        objects: &[ObjectInfo],
-    ) -> Result<Self, Error> {
-        let images = objects.iter().filter(|object| is_image(object));
-        let [requests, answers] = handshakes::find(archive, device, images, [REQUEST, ANSWER])?;
-        Ok(Self { requests, answers })
+    /// Finds those of the images in a chunk, and may forget others.
+    pub(crate) fn load(&mut self, archives: &[Archive], chunk: &[Listed]) -> Result<(), Error> {
+        let objects = chunk.iter().map(|(_, object)| object);
+        let images = objects.filter(|object| is_image(object));
+        self.0.load(archives, images, [REQUEST, ANSWER])
     }
 
-    /// Finds each in the archive that has its images, and adds it to `origins`.
-    pub(crate) fn find_in_several(
-        archives: &[Archive],
-        device: Option<&str>,
-        objects: &[ObjectInfo],
-        origins: &mut Origins,
-    ) -> Result<Self, Error> {
-        let mut all = Self::default();
-        for (origin, archive) in archives.iter().enumerate() {
-            let images = objects
-                .iter()
-                .filter(|it| is_image(it) && origins.of(it) == origin);
-            let [requests, answers] = handshakes::find(archive, device, images, [REQUEST, ANSWER])?;
-            for object in requests.values().chain(answers.values()) {
-                origins.insert(object, origin);
-            }
-            all.requests.extend(requests);
-            all.answers.extend(answers);
-        }
-        Ok(all)
-    }
-
-    pub(crate) fn has(&self, flow: FlowId) -> bool {
-        self.requests.contains_key(&flow) && self.answers.contains_key(&flow)
+    /// The request and the answer, if both are archived.
+    pub(crate) fn of(&self, flow: FlowId) -> Option<[&Listed; 2]> {
+        let [request, answer] = self.0.of(flow)?;
+        Some([request.as_ref()?, answer.as_ref()?])
     }
 
     /// What was agreed in the flow of `image`, with the image's sender as the calling application.
@@ -63,12 +35,11 @@ impl Associations {
         image: &ObjectInfo,
         decryptor: &mut Decryptor<'_>,
     ) -> Result<Option<Association>, Error> {
-        let flow = &image.flow;
-        let Some((request, answer)) = self.requests.get(flow).zip(self.answers.get(flow)) else {
+        let Some([request, answer]) = self.of(image.flow) else {
             return Ok(None);
         };
         let mut parsed = Vec::new();
-        let direction = request.direction;
+        let direction = request.1.direction;
         for object in [request, answer] {
             let (bytes, opened) = decryptor.decrypt(object).await;
             opened?;

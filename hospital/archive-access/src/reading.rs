@@ -1,8 +1,6 @@
 //! What a reader declares to the KMS with each data key that it opens: purpose, reason, and count
 //! and period of that device's objects. Policies decide by it, and the audit log records it.
 
-use std::borrow::Borrow;
-use std::collections::HashMap;
 use std::io;
 
 use archive::reader::{Archive, DataKeySource, ObjectInfo, ObjectOpener};
@@ -10,19 +8,20 @@ use common::archive_read::{ArchiveRead, Purpose};
 use common::error::Error;
 use envelope::context::{EncryptionContext, reserved};
 use envelope::id::ObjectId;
-use envelope::secret::SecretKey;
+use envelope::secret::{SecretKey, SecretVec};
+use envelope::segment::SideCarKey;
 use kms_client::Client;
 use kms_client::archive::ArchiveReader;
 use zeroize::Zeroizing;
 
-use crate::selection::time_ms;
-use crate::several::Origins;
+use crate::several::Listed;
+use crate::tallies::Tallies;
 
 /// The source of data keys of one command.
 pub struct Reading<'a> {
     client: &'a Client,
     common: ArchiveRead,
-    by_device: HashMap<String, ArchiveRead>,
+    tallies: Tallies,
 }
 
 impl<'a> Reading<'a> {
@@ -41,7 +40,7 @@ impl<'a> Reading<'a> {
         Self {
             client,
             common,
-            by_device: HashMap::new(),
+            tallies: Tallies::default(),
         }
     }
 
@@ -52,21 +51,21 @@ impl<'a> Reading<'a> {
     }
 
     /// Declares the objects that are opened.
-    pub fn of(mut self, objects: impl IntoIterator<Item: Borrow<ObjectInfo>>) -> Self {
-        for object in objects {
-            let device = &object.borrow().device;
-            let ms = time_ms(object.borrow());
-            let read = self
-                .by_device
-                .entry(device.clone())
-                .or_insert_with(|| ArchiveRead {
-                    from_ms: ms,
-                    ..self.common.clone()
-                });
-            read.objects += 1;
-            (read.from_ms, read.to_ms) = (read.from_ms.min(ms), read.to_ms.max(ms));
-        }
+    pub fn of(mut self, objects: impl Into<Tallies>) -> Self {
+        self.tallies = objects.into();
         self
+    }
+
+    /// What is declared with a data key that was wrapped under `context`.
+    fn declaration(&self, context: &EncryptionContext) -> ArchiveRead {
+        let device = context.get(reserved::DEVICE).unwrap_or_default();
+        let tally = self.tallies.of(device);
+        ArchiveRead {
+            objects: tally.count,
+            from_ms: tally.from_ms,
+            to_ms: tally.to_ms,
+            ..self.common.clone()
+        }
     }
 }
 
@@ -76,19 +75,23 @@ impl DataKeySource for Reading<'_> {
         wrapped: &[u8],
         context: &EncryptionContext,
     ) -> common::error::Result<SecretKey> {
-        let device = context.get(reserved::DEVICE).unwrap_or_default();
-        let counted = self.by_device.get(device).unwrap_or(&self.common);
-        let read = ArchiveRead {
-            objects: counted.objects,
-            from_ms: counted.from_ms,
-            to_ms: counted.to_ms,
-            ..self.common.clone()
-        };
+        let read = self.declaration(context);
         let reader = ArchiveReader {
             client: self.client,
             read: &read,
         };
         reader.unwrap_data_key(wrapped, context).await
+    }
+
+    async fn unwrap_data_keys(
+        &self,
+        keys: &[SideCarKey],
+    ) -> Result<Vec<Result<SecretKey, Error>>, Error> {
+        let mut declared = Vec::with_capacity(keys.len());
+        for key in keys {
+            declared.push((key, self.declaration(&key.context)));
+        }
+        self.client.unwrap_archive_keys(&declared).await
     }
 }
 
@@ -96,57 +99,54 @@ impl DataKeySource for Reading<'_> {
 pub struct Decryptor<'a> {
     /// One for each archive.
     openers: Vec<ObjectOpener<'a, Reading<'a>>>,
-    origins: Option<&'a Origins>,
 }
 
 impl<'a> Decryptor<'a> {
-    pub fn new(archive: &'a Archive, reading: &'a Reading<'a>) -> Self {
+    pub fn new(archives: &'a [Archive], reading: &'a Reading<'a>) -> Self {
         Self {
-            openers: vec![archive.opener(reading)],
-            origins: None,
+            openers: archives.iter().map(|it| it.opener(reading)).collect(),
         }
     }
 
-    /// Opens each object in that of `archives` in which it was selected.
-    pub fn of_several(
-        archives: &'a [Archive],
-        origins: &'a Origins,
-        reading: &'a Reading<'a>,
-    ) -> Self {
-        Self {
-            openers: archives.iter().map(|it| it.opener(reading)).collect(),
-            origins: Some(origins),
+    /// Requests the data keys of a chunk together. A refusal is returned with its objects.
+    pub(crate) async fn prefetch(&mut self, chunk: &[Listed]) -> Result<(), Error> {
+        for (index, opener) in self.openers.iter_mut().enumerate() {
+            let own = chunk.iter().filter(|(origin, _)| *origin == index);
+            let objects: Vec<_> = own.map(|(_, object)| object).collect();
+            Box::pin(opener.prefetch(&objects)).await?;
         }
+        Ok(())
     }
 
     /// The authentic bytes of an object; after a failure they are only its beginning.
     pub async fn decrypt(
         &mut self,
-        object: &ObjectInfo,
+        (origin, object): &Listed,
     ) -> (Zeroizing<Vec<u8>>, Result<ObjectInfo, Error>) {
-        self.decrypt_beginning(object, usize::MAX).await
+        let mut bytes = Zeroizing::new(Vec::new());
+        let opened = self.openers[*origin].open(object, &mut *bytes).await;
+        (bytes, opened)
     }
 
-    /// The same for its first `bytes_max` bytes. The others are authenticated and dropped.
+    /// Replaces `bytes` by its first `bytes_max` bytes. The others are authenticated and dropped.
     pub(crate) async fn decrypt_beginning(
         &mut self,
-        object: &ObjectInfo,
+        (origin, object): &Listed,
+        bytes: &mut SecretVec,
         bytes_max: usize,
-    ) -> (Zeroizing<Vec<u8>>, Result<ObjectInfo, Error>) {
-        let bytes = Zeroizing::new(Vec::new());
+    ) -> Result<ObjectInfo, Error> {
+        bytes.clear();
         let mut beginning = Beginning { bytes, bytes_max };
-        let origin = self.origins.map_or(0, |origins| origins.of(object));
-        let opened = self.openers[origin].open(object, &mut beginning).await;
-        (beginning.bytes, opened)
+        self.openers[*origin].open(object, &mut beginning).await
     }
 }
 
-struct Beginning {
-    bytes: Zeroizing<Vec<u8>>,
+struct Beginning<'a> {
+    bytes: &'a mut SecretVec,
     bytes_max: usize,
 }
 
-impl io::Write for Beginning {
+impl io::Write for Beginning<'_> {
     fn write(&mut self, more: &[u8]) -> io::Result<usize> {
         let taken = more.len().min(self.bytes_max - self.bytes.len());
         self.bytes.extend_from_slice(&more[..taken]);

@@ -3,30 +3,19 @@
 //! Each archive keeps its own order, so that of a flow is exact. Between archives the earlier time
 //! comes first, by the clocks of their gateways.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::hash::Hash;
 
 use archive::reader::{Archive, GapInfo, ObjectInfo, Query};
 use common::error::Error;
-use common::time::parse_rfc3339;
-use envelope::id::ObjectId;
+
+use crate::spill::LargeSet;
 
 /// An item, and the index of the archive that it was read in.
 pub type Found<T> = Result<(usize, T), Error>;
 
-/// The index of the archive that each object was read in.
-#[derive(Default)]
-pub struct Origins(HashMap<ObjectId, usize>);
-
-impl Origins {
-    pub(crate) fn insert(&mut self, object: &ObjectInfo, origin: usize) {
-        self.0.insert(object.object_id, origin);
-    }
-
-    pub(crate) fn of(&self, object: &ObjectInfo) -> usize {
-        self.0.get(&object.object_id).copied().unwrap_or(0)
-    }
-}
+/// The index of an archive, and an object in it.
+pub type Listed = (usize, ObjectInfo);
 
 /// The objects that `query` selects, each once.
 pub fn objects(
@@ -35,9 +24,14 @@ pub fn objects(
 ) -> Result<impl Iterator<Item = Found<ObjectInfo>> + use<>, Error> {
     let lists = archives.iter().map(|archive| archive.query(query.clone()));
     let lists = lists.collect::<Result<Vec<_>, _>>()?;
-    let time_ms = |object: &ObjectInfo| parse_rfc3339(&object.time).unwrap_or(0);
-    let id = |object: &ObjectInfo| object.object_id;
-    Ok(merged(lists, may_overlap(archives), time_ms, id))
+    // Two copies of a virtual machine repeat ids.
+    let id = |object: &ObjectInfo| (object.object_id, object.time_ms());
+    Ok(merged(
+        lists,
+        may_overlap(archives),
+        ObjectInfo::time_ms,
+        id,
+    ))
 }
 
 /// The gaps that may concern `query`, each once.
@@ -53,13 +47,14 @@ pub fn gaps(
 }
 
 /// Whether one may be a copy of another. An export has no id, and may be a part of any.
-fn may_overlap(archives: &[Archive]) -> bool {
+pub(crate) fn may_overlap(archives: &[Archive]) -> bool {
     let ids = || archives.iter().filter_map(|it| it.id().ok().flatten());
     archives.len() > 1 && ids().collect::<HashSet<_>>().len() < archives.len()
 }
 
-/// Merges lists by time. Only where they may overlap are the ids of their items held in memory.
-fn merged<T, Id: Hash + Eq>(
+/// Merges lists by time. Where they may overlap, all ids are remembered: a list is only nearly in
+/// the order of time, so a copy of an item may come much later.
+fn merged<T, Id: Hash + Clone>(
     lists: Vec<impl Iterator<Item = Result<T, Error>>>,
     may_overlap: bool,
     time_ms: fn(&T) -> u64,
@@ -68,6 +63,7 @@ fn merged<T, Id: Hash + Eq>(
     let with_time = move |item: Result<T, Error>| (item.as_ref().map_or(0, time_ms), item);
     let lists = lists.into_iter().map(|list| list.map(with_time).peekable());
     let mut lists: Vec<_> = lists.collect();
+    let origins = 0..lists.len();
     let by_time = std::iter::from_fn(move || {
         let heads = lists.iter_mut().enumerate();
         let heads = heads.filter_map(|(origin, list)| Some((list.peek()?.0, origin)));
@@ -75,13 +71,22 @@ fn merged<T, Id: Hash + Eq>(
         let (_, item) = lists[origin].next()?;
         Some(item.map(|item| (origin, item)))
     });
-    let mut first_origins: HashMap<Id, usize> = HashMap::new();
-    by_time.filter(move |found| match found {
-        Ok((origin, item)) if may_overlap => {
-            *first_origins.entry(id(item)).or_insert(*origin) == *origin
+
+    let mut seen = LargeSet::default();
+    let mut unless_copy = move |found: Found<T>| -> Result<Option<(usize, T)>, Error> {
+        let (origin, item) = found?;
+        if may_overlap {
+            let id = id(&item);
+            for other in origins.clone().filter(|other| *other != origin) {
+                if seen.contains(&(other, id.clone()))? {
+                    return Ok(None);
+                }
+            }
+            seen.insert(&(origin, id))?;
         }
-        Ok(_) | Err(_) => true,
-    })
+        Ok(Some((origin, item)))
+    };
+    by_time.filter_map(move |found| unless_copy(found).transpose())
 }
 
 #[cfg(test)]
@@ -115,5 +120,6 @@ mod tests {
     fn what_a_copy_has_too_is_listed_once() {
         check(&[&[5, 3], &[5, 3, 7]], true, &[5, 3, 7]);
         check(&[&[2, 2], &[2, 2]], true, &[2, 2]);
+        check(&[&[9, 8, 1], &[1]], true, &[1, 9, 8]);
     }
 }

@@ -10,6 +10,7 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::archive::{listed, send_messages};
+use crate::archive_queries::{field, json_lines, text};
 use crate::harness::{Stack, free_address, skip, wait_for};
 use crate::readers::{put_policy, readings};
 use crate::replay::{DCMTK, Peer, is_installed};
@@ -144,8 +145,20 @@ fn the_patients_that_were_sent_are_counted_and_named_only_in_the_file() {
         assert!(unread[cause].is_u64(), "{cause} in {unread}");
     }
 
+    an_image_is_exported_with_its_association(&stack);
     a_denied_reader_gets_no_number(&stack, &both);
     assert_eq!(std::fs::read_to_string(&file).unwrap(), csv);
+}
+
+/// The image of PLANT6 is deflated.
+fn an_image_is_exported_with_its_association(stack: &Stack) {
+    let dir = stack.dir().join("found").display().to_string();
+    let search = "--patient PLANT6 --reason case-1 --message C-STORE --direction to-service";
+    text(stack, &format!("archive export {search} --out {dir}"));
+
+    let copied = json_lines(stack, &format!("archive list --archive-dir {dir}"));
+    let kinds = Vec::from_iter(copied.iter().map(|it| field(it, "message")));
+    assert_eq!(kinds, ["A-ASSOCIATE-RQ", "A-ASSOCIATE-AC", "C-STORE-RQ"]);
 }
 
 fn a_denied_reader_gets_no_number(stack: &Stack, both: &str) {

@@ -16,6 +16,7 @@ mod anchors;
 mod approvals;
 mod archive;
 mod archive_queries;
+mod archive_search;
 mod audit;
 mod backup;
 mod cases_calls;

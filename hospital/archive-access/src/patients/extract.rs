@@ -48,7 +48,7 @@ fn hl7(bytes: &[u8], is_clipped: bool) -> Content {
             .any(|it| it.contains("MSH") || it.contains("BHS"));
     // A heartbeat has no text.
     is_whole |= !bytes.iter().any(u8::is_ascii_graphic);
-    let mut delimiters = ['|', '^', '~', '\\', '&'];
+    let mut delimiters = HL7_DELIMITERS;
     let mut is_merge = false;
     for segment in lines.iter().flat_map(|line| line.split(['\x0b', '\x1c'])) {
         let segment = segment.trim_start_matches(|letter: char| !letter.is_ascii_graphic());
@@ -219,6 +219,15 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
     Content { messages, is_whole }
 }
 
+/// Reads a number as it is, or one CX as it is copied from a message with the usual delimiters.
+pub(super) fn typed_identifier(typed: &str) -> Option<Identifier> {
+    if typed.matches('^').count() < 3 {
+        return identifier(typed, "");
+    }
+    let mut all = hl7_identifiers(typed, HL7_DELIMITERS);
+    all.pop().filter(|_| all.is_empty())
+}
+
 /// `None` without a number, and for a text that is too long to be one.
 fn identifier(number: &str, authority: &str) -> Option<Identifier> {
     let number = trimmed(number);
@@ -239,6 +248,8 @@ fn trimmed(text: &str) -> &str {
 fn part(text: &str, separator: char, index: usize) -> &str {
     text.split(separator).nth(index).unwrap_or_default()
 }
+
+const HL7_DELIMITERS: [char; 5] = ['|', '^', '~', '\\', '&'];
 
 /// The events after which MRG and PID are one patient. Others move data between two patients.
 const MERGES: [&str; 6] = ["A18", "A30", "A34", "A36", "A40", "A47"];

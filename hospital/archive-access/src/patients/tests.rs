@@ -3,7 +3,8 @@
 use protocols::testing::{associate, command, pdu, pdv, store};
 
 use super::extract::{Content, reader_of};
-use super::{Count, Patients, Register};
+use super::prefilter::Prefilter;
+use super::{Count, Patients, Register, Search, Unread};
 
 fn read(protocol: &str, bytes: &[u8]) -> Content {
     reader_of(protocol).unwrap()(bytes, false)
@@ -150,7 +151,7 @@ fn with_plain_text_no_patient_is_an_unknown_number() {
     ] {
         let mut patients = Patients::default();
         (patients.count.patients, patients.count.is_complete) = (Some(found), true);
-        patients.add_plaintext(devices);
+        patients.add_unread(Unread::Plaintext, devices);
         assert_eq!(
             (patients.count.patients, patients.count.is_complete),
             expected
@@ -165,4 +166,79 @@ fn no_identifier_is_a_formula() {
         csv.contains("\n1,'=1,H,mon-1,") && csv.ends_with(",2\n"),
         "{csv}"
     );
+}
+
+/// How many patients of a frame have the typed identifier, and how many do not.
+fn search(typed: &str, frame: &[u8]) -> (usize, usize) {
+    let search = Search::new(typed, "").unwrap();
+    let (own, others) = search.split(read("hl7", frame).messages);
+    (own.len(), others.len())
+}
+
+#[test]
+fn a_search_compares_whole_identifiers() {
+    for (typed, segments, expected) in [
+        (" 4711 ", "PID|||9^^^X~4711^^^H", (1, 0)),
+        ("4711", "PID|||47110\rOBX|1|NM|||4711", (0, 1)),
+        ("4711", "PID|||4711\rPID|||4712", (1, 1)),
+        ("4711^^^H^MR", "PID|||4711^^^H\rPID|||4711", (2, 0)),
+        ("4711^^^H", "PID|||4711^^^X", (0, 1)),
+        ("a&b", "PID|||a\\T\\b", (1, 0)),
+    ] {
+        assert_eq!(
+            search(typed, &hl7("ORU^R01", segments)),
+            expected,
+            "{segments}"
+        );
+    }
+}
+
+#[test]
+fn the_prefilter_excludes_no_frame_that_has_the_number_in_another_form() {
+    let plain = hl7("ORU^R01", "PID|||4711");
+    let utf16 = Vec::from_iter(plain.iter().flat_map(|byte| [0, *byte]));
+    let in_charset = |charset: &str, number: &[u8]| {
+        let head = format!("\x0bMSH|^~\\&|||||||ADT|1|P|2.5||||||{charset}\rPID|||");
+        [head.as_bytes(), number, b"\r\x1c\r"].concat()
+    };
+
+    for (number, frame) in [
+        ("4711", plain),
+        ("4711", utf16),
+        ("4711", hl7("ADT^A40", "PID|||1\rMRG|4711")),
+        ("4711", hl7("ORU^R01", "PID|||1\r\n PID|||4711")),
+        ("4711", hl7("ORU^R01", "PID|||47\\X31\\1")),
+        ("4711", hl7("ORU^R01", "MSH#*+!%#\rPID###47!X31!1")),
+        ("4711", in_charset("~ISO IR87", b"47\x1b(B11")),
+        ("ü1", in_charset("8859/1", b"\xfc1")),
+        ("\\xfc1", in_charset("", b"\xfc1")),
+    ] {
+        let shown = frame.escape_ascii();
+        assert_eq!(search(number, &frame).0, 1, "{shown}");
+        assert!(!Prefilter::new(number).excludes(&frame), "{shown}");
+    }
+}
+
+#[test]
+fn the_prefilter_excludes_ordinary_frames_of_others() {
+    for segments in ["MSA|AA|4711", "PID|||4712||Müller\rOBX|1|TX|||4711\\.br\\"] {
+        assert!(Prefilter::new("4711").excludes(&hl7("ORU^R01", segments)));
+    }
+}
+
+#[test]
+fn a_search_needs_one_identifier_that_its_reason_does_not_have() {
+    for (typed, reason, is_accepted) in [
+        ("4711", "request 88", true),
+        ("7", "case 2027-003", true),
+        ("7", "patient 7.", false),
+        ("AB4711^^^H", "mrnab4711", false),
+        (" ", "request", false),
+        ("^^^H", "request", false),
+        ("4711^^^H~4712^^^H", "request", false),
+    ] {
+        let refusal = Search::new(typed, reason).err();
+        assert_eq!(refusal.is_none(), is_accepted, "{typed}");
+        assert!(refusal.is_none_or(|it| !it.message().contains("4711")));
+    }
 }

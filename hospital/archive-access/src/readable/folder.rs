@@ -9,6 +9,8 @@ use common::error::Error;
 use common::reason::Reason;
 
 use super::ExportError;
+use super::csv_file::CsvFile;
+use crate::spill::unnamed_file;
 
 /// `DIR.partial`, which is removed when this is dropped unfinished.
 pub struct NewFolder {
@@ -68,6 +70,18 @@ impl NewFolder {
             out.flush()
         };
         write().map_err(|error| unwritable(&path, error))
+    }
+
+    /// A table with this heading, on the folder's disk. It has no name until it is written.
+    pub(super) fn begin_csv(&self, columns: &[&str]) -> Result<CsvFile, ExportError> {
+        let unnamed = unnamed_file(&self.partial).map_err(|error| self.unwritable(error))?;
+        let mut file = CsvFile::new(unnamed);
+        file.push(columns).map_err(|error| self.unwritable(error))?;
+        Ok(file)
+    }
+
+    pub(super) fn unwritable(&self, error: io::Error) -> ExportError {
+        unwritable(&self.partial, error)
     }
 
     /// Makes everything durable, then names the folder.

@@ -4,36 +4,34 @@
 //! DIR/index.csv      a row for each object
 //! DIR/TIME_….txt     the object as `ward archive show` prints it
 //! DIR/data/TIME_….*  its bytes; an image as a DICOM file
-//! DIR/missing.csv    gaps, damage, and what `--message` could not decide, if there are any
+//! DIR/missing.csv    gaps, damage, and what else may be missing, if there is any
 //! ```
 
+mod csv_file;
 mod folder;
+mod missing;
 
-use std::collections::HashMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-use archive::reader::{Archive, ObjectInfo};
+use archive::reader::ObjectInfo;
 use common::error::Error;
 use common::local_time::formatted;
-use envelope::id::FlowId;
 use protocols::dicom::dimse::DimseMessage;
-use protocols::mqtt::packet::Version;
-use spreadsheet::write::{BYTE_ORDER_MARK, table};
-use sys::terminal::{chain, visible_value};
 
 pub use self::folder::NewFolder;
 use crate::associations::{Associations, is_image};
 use crate::reading::{Decryptor, Reading};
 use crate::render;
-use crate::selection::{Selection, cause_name, handshakes, is_damage, label, time_ms};
+use crate::selection::absent::Absent;
+use crate::selection::handshakes::MqttVersions;
+use crate::selection::{Selection, is_damage, label};
 
 pub struct Export<'a> {
-    selection: Selection,
+    selection: &'a Selection,
     decryptor: Decryptor<'a>,
     associations: Associations,
-    /// Of the flows of MQTT.
-    versions: HashMap<FlowId, Version>,
+    versions: MqttVersions,
     summary: Summary,
 }
 
@@ -42,9 +40,13 @@ pub struct Summary {
     pub objects: u64,
     /// Decrypted.
     pub bytes: u64,
-    pub gaps: u64,
-    /// The parts of the archive that could not be read.
-    pub damage: Vec<Error>,
+    pub absent: Absent,
+}
+
+/// A row of [`MISSING`] about something that the selection may have overlooked.
+pub struct Remark {
+    pub what: &'static str,
+    pub cause: String,
 }
 
 /// Why nothing was exported.
@@ -58,77 +60,56 @@ pub enum ExportError {
 }
 
 impl<'a> Export<'a> {
-    /// Finds the handshakes of the selected flows; decrypts and writes nothing.
-    pub fn new(
-        archive: &'a Archive,
-        reading: &'a Reading<'a>,
-        mut selection: Selection,
-    ) -> Result<Self, Error> {
-        let device = selection.device.as_deref();
-        let objects = &selection.objects;
-        Ok(Self {
-            decryptor: Decryptor::new(archive, reading),
-            associations: Associations::find(archive, device, objects)?,
-            versions: handshakes::mqtt_versions(archive, device, objects)?,
-            summary: Summary {
-                gaps: selection.gaps.len() as u64,
-                damage: std::mem::take(&mut selection.damage),
-                ..Summary::default()
-            },
+    pub fn new(selection: &'a Selection, reading: &'a Reading<'a>) -> Self {
+        Self {
             selection,
-        })
+            decryptor: Decryptor::new(selection.archives(), reading),
+            associations: Associations::default(),
+            versions: MqttVersions::default(),
+            summary: Summary::default(),
+        }
     }
 
     /// Writes the folder. After an error, or if the future is dropped, no decrypted file is left.
-    pub async fn write(mut self, mut folder: NewFolder) -> Result<Summary, ExportError> {
+    pub async fn write(
+        mut self,
+        mut folder: NewFolder,
+        remarks: &[Remark],
+    ) -> Result<Summary, ExportError> {
+        let selection = self.selection;
+        self.summary.absent = selection.absent()?;
         folder.create_dir(DATA)?;
-        let mut index = vec![cells(&INDEX_COLUMNS)];
-        for object in std::mem::take(&mut self.selection.objects) {
-            // Lets the caller see a signal.
-            tokio::task::yield_now().await;
-            let (bytes, opened) = self.decryptor.decrypt(&object).await;
-            // What an unclean stop has cut ends as it is listed.
-            let is_as_listed = object.truncated && bytes.len() as u64 == object.bytes;
-            match opened {
-                Err(error) if !is_damage(&error) => return Err(error.into()),
-                Err(error) if !is_as_listed => self.summary.damage.push(error),
-                Ok(_) | Err(_) => {
-                    let row = self.write_object(&mut folder, &object, &bytes).await?;
-                    index.push(cells(&row));
+        let mut index = folder.begin_csv(&INDEX_COLUMNS)?;
+
+        let mut chunks = selection.chunks()?;
+        while let Some(chunk) = chunks.next_chunk()? {
+            self.associations.load(selection.archives(), &chunk)?;
+            self.versions.load(selection.archives(), &chunk)?;
+            self.decryptor.prefetch(&chunk).await?;
+
+            for listed @ (_, object) in &chunk {
+                // Lets the caller see a signal.
+                tokio::task::yield_now().await;
+                let (bytes, opened) = self.decryptor.decrypt(listed).await;
+                // What an unclean stop has cut ends as it is listed.
+                let is_as_listed = object.truncated && bytes.len() as u64 == object.bytes;
+                match opened {
+                    Err(error) if !(is_as_listed && is_damage(&error)) => {
+                        chunks.damage.add(error)?
+                    }
+                    Ok(_) | Err(_) => {
+                        let row = self.write_object(&mut folder, object, &bytes).await?;
+                        index.push(&row).map_err(|error| folder.unwritable(error))?;
+                    }
                 }
             }
         }
-        let mut missing = self.missing();
-        if !missing.is_empty() {
-            missing.insert(0, cells(&["what", "device", "from", "to", "cause"]));
-            folder.write(MISSING, |out| write_csv(missing, out))?;
-        }
-        folder.write("index.csv", |out| write_csv(index, out))?;
+
+        self.summary.absent.damage.merge(chunks.damage);
+        missing::write(&mut folder, selection, &self.summary.absent, remarks)?;
+        folder.write("index.csv", |out| index.copy_to(out))?;
         folder.finish()?;
         Ok(self.summary)
-    }
-
-    /// The rows of [`MISSING`].
-    fn missing(&self) -> Vec<Vec<String>> {
-        let mut rows = Vec::new();
-        for gap in self.selection.gaps.iter().map(|it| &it.gap) {
-            let from = formatted(gap.from_ms, TIME_IN_INDEX);
-            let to = formatted(gap.to_ms, TIME_IN_INDEX);
-            rows.push(cells(&[
-                "gap",
-                &gap.device,
-                &from,
-                &to,
-                cause_name(gap.cause),
-            ]));
-        }
-        for damage in &self.summary.damage {
-            rows.push(cells(&["damage", "", "", "", &chain(damage)]));
-        }
-        if let Some(omission) = self.selection.kinds.omission() {
-            rows.push(cells(&["unknown kind", "", "", "", &omission]));
-        }
-        rows
     }
 
     /// Writes the two files of an object, and answers its row of the index.
@@ -142,7 +123,7 @@ impl<'a> Export<'a> {
         self.summary.bytes += bytes.len() as u64;
         let stem = file_stem(object, self.summary.objects);
         let text_file = format!("{stem}.txt");
-        let version = self.versions.get(&object.flow).copied();
+        let version = self.versions.of(object.flow);
         folder.write(&text_file, |out| {
             writeln!(out, "{}", render::heading(object, bytes.len()))?;
             render::lines(&object.protocol, bytes, version)
@@ -157,7 +138,7 @@ impl<'a> Export<'a> {
         let data_file = format!("{DATA}/{stem}.{extension}");
         folder.write(&data_file, |out| out.write_all(data))?;
         Ok([
-            formatted(time_ms(object), TIME_IN_INDEX),
+            formatted(object.time_ms(), TIME_IN_INDEX),
             object.device.clone(),
             object.direction.to_string(),
             object.protocol.clone(),
@@ -200,7 +181,7 @@ impl<'a> Export<'a> {
 
 /// Time, number, device, direction and kind, in characters that every file system takes.
 fn file_stem(object: &ObjectInfo, number: u64) -> String {
-    let time = formatted(time_ms(object), "%Y-%m-%d_%H-%M-%S%.3f%z");
+    let time = formatted(object.time_ms(), "%Y-%m-%d_%H-%M-%S%.3f%z");
     let device = &object.device;
     let direction = object.direction;
     let kind = label(object, "message");
@@ -211,20 +192,6 @@ fn file_stem(object: &ObjectInfo, number: u64) -> String {
         .map(|it| if is_allowed(it) { it } else { '-' })
         .collect();
     format!("{time}_{number:06}_{names}")
-}
-
-/// A row without characters that a terminal would obey.
-fn cells(row: &[impl AsRef<str>]) -> Vec<String> {
-    let visible = row.iter().map(|cell| visible_value(cell.as_ref()));
-    visible.map(String::from).collect()
-}
-
-fn write_csv(rows: Vec<Vec<String>>, out: &mut impl Write) -> io::Result<()> {
-    let text = table(rows.into_iter());
-    if !text.is_ascii() {
-        out.write_all(BYTE_ORDER_MARK.as_bytes())?;
-    }
-    out.write_all(text.as_bytes())
 }
 
 const DATA: &str = "data";
@@ -252,21 +219,3 @@ const INDEX_COLUMNS: [&str; 13] = [
     "data_sha256",
     "object_id",
 ];
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_cell_is_a_formula_or_controls_a_terminal() {
-        for (cell, expected) in [
-            ("ORU^R01", "ORU^R01\n"),
-            ("=1;+2", "\"'=1;'+2\"\n"),
-            ("Süd\x1b", "\u{feff}Süd\\u{1b}\n"),
-        ] {
-            let mut written = Vec::new();
-            write_csv(vec![cells(&[cell])], &mut written).unwrap();
-            assert_eq!(String::from_utf8(written).unwrap(), expected);
-        }
-    }
-}

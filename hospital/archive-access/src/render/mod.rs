@@ -15,7 +15,7 @@ use protocols::mqtt::packet::{Packet, Version};
 use protocols::protocol::Protocol;
 use sys::terminal::visible_value;
 
-use crate::selection::{label, time_ms};
+use crate::selection::label;
 
 pub type Lines<'a> = Box<dyn Iterator<Item = String> + 'a>;
 
@@ -24,7 +24,7 @@ pub fn heading(object: &ObjectInfo, bytes: usize) -> String {
     let kind = format!("{} {}", object.protocol, label(object, "message"));
     let heading = format!(
         "# {}, {} {}, {}, {}{}",
-        local(time_ms(object)),
+        local(object.time_ms()),
         object.device,
         object.direction,
         kind.trim_end(),

@@ -287,6 +287,12 @@ impl Answers {
         (self.connection_start, self.object_start) = (self.sent.len(), self.sent.len());
     }
 
+    /// The indexes of the objects that `late` has, or may still get.
+    pub(super) fn answerable(&self) -> impl Iterator<Item = usize> {
+        let late = self.late.iter().map(|(at, _)| *at);
+        self.sent.iter().map(|message| message.at).chain(late)
+    }
+
     fn of_connection(&self) -> &[SentMessage] {
         &self.sent[self.connection_start..]
     }

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, HashSet};
 use std::hash::Hash;
 use std::ops::Range;
 
-use archive::reader::{Archive, Direction, ObjectInfo, Query};
+use archive::reader::{Direction, ObjectInfo, Query};
 use common::error::Error;
+use envelope::id::ObjectId;
 use protocols::framer::MESSAGE_BYTES_MAX;
 use protocols::hl7::message::may_be_order;
 use serde::Serialize;
@@ -13,15 +14,14 @@ use serde::Serialize;
 use super::options::{Options, Part};
 use super::outcome::Omission;
 use crate::associations::{Associations, is_image};
-use crate::selection::{Selection, label, time_ms};
-use crate::several::Origins;
+use crate::selection::absent::{Damage, WithoutPayloads};
+use crate::selection::{Selection, Subset, label};
 
 /// What is to be sent, in the order of the archive; all of one protocol.
 pub struct Plan {
-    pub objects: Vec<ObjectInfo>,
-    pub origins: Origins,
+    /// Restricted to what is sent.
+    pub selection: Selection,
     pub summary: Summary,
-    pub(super) associations: Associations,
     pub(super) options: Options,
 }
 
@@ -36,74 +36,116 @@ impl Plan {
     }
 
     /// Plans the replay of what a [`query`](Self::query) has selected.
-    pub fn new(
-        archives: &[Archive],
-        selection: Selection,
-        options: Options,
-    ) -> Result<Self, Error> {
-        if let Some(damage) = selection.damage.first() {
-            let cause = sys::terminal::chain(damage);
-            let sentence = format!("nothing was sent, since messages may be missing: {cause}");
-            return Err(Error::new(damage.reason(), sentence));
-        }
-        let Some(device) = selection.device else {
-            return Err(Error::invalid("a replay needs a device"));
-        };
-        let cuts = selection.objects.iter().filter(|it| !it.complete);
-        let cuts = Cuts::among(cuts.map(|it| (it.flow, it.offset, it.bytes)));
-        let mut objects = remaining(selection.objects, options.part)?;
-        let mut origins = selection.origins;
-        let associations =
-            Associations::find_in_several(archives, Some(&device), &objects, &mut origins)?;
+    pub fn new(mut selection: Selection, options: Options) -> Result<Self, Error> {
+        let absent = selection.absent()?;
         let mut summary = Summary {
-            gaps: selection.gaps.len() as u64,
+            gaps: absent.gaps,
+            without_payloads: absent.without_payloads,
             ..Summary::default()
         };
-        objects.retain(|object| {
-            let is_part = cuts.is_part(object.flow, object.offset);
-            let omission = omission(object, is_part, &associations, options.include_orders);
-            summary.count(object, omission);
-            omission.is_none()
-        });
-        if objects
-            .windows(2)
-            .any(|it| it[0].protocol != it[1].protocol)
-        {
-            let sentence = format!(
-                "{device} has sent HL7 and DICOM, and a receiver takes one: add --protocol hl7 or \
-                 --protocol dicom"
-            );
-            return Err(Error::invalid(sentence));
-        }
-        let time = |object: Option<&ObjectInfo>| object.map(|it| it.time.clone());
-        summary.first = time(objects.iter().min_by_key(|it| time_ms(it)));
-        summary.last = time(objects.iter().max_by_key(|it| time_ms(it)));
+        refuse_damage(&absent.damage)?;
+
+        let planned = choose(&selection, &options, &mut summary)?;
+        selection.restrict(planned);
         Ok(Self {
-            objects,
-            origins,
+            selection,
             summary,
-            associations,
             options,
         })
     }
 }
 
-/// What follows the object at which an earlier replay has stopped.
-fn remaining(mut objects: Vec<ObjectInfo>, part: Part) -> Result<Vec<ObjectInfo>, Error> {
-    let (Part::After(id) | Part::StartAt(id) | Part::Only(id)) = part else {
-        return Ok(objects);
+/// The objects that are sent. `summary` counts them, and those that are left out.
+fn choose(
+    selection: &Selection,
+    options: &Options,
+    summary: &mut Summary,
+) -> Result<Subset, Error> {
+    let mut planned = Subset::default();
+    let mut resumption = Resumption::new(options.part);
+    let mut cuts = Cuts(HashSet::new());
+    let mut associations = Associations::default();
+    let mut protocol = None;
+
+    let mut chunks = selection.chunks()?;
+    while let Some(mut chunk) = chunks.next_chunk()? {
+        for (_, object) in chunk.iter().filter(|(_, object)| !object.complete) {
+            cuts.add(object.flow, object.offset, object.bytes);
+        }
+        chunk.retain(|(_, object)| resumption.includes(object.object_id));
+        associations.load(selection.archives(), &chunk)?;
+
+        for (_, object) in &chunk {
+            let is_part = cuts.is_part(object.flow, object.offset);
+            let omission = omission(object, is_part, &associations, options.include_orders);
+            summary.count(object, omission);
+            if omission.is_some() {
+                continue;
+            }
+            if *protocol.get_or_insert_with(|| object.protocol.clone()) != object.protocol {
+                return Err(two_protocols(&object.device));
+            }
+            planned.insert(object)?;
+        }
+    }
+
+    refuse_damage(&chunks.damage)?;
+    resumption.require_found()?;
+    Ok(planned)
+}
+
+fn refuse_damage(damage: &Damage) -> Result<(), Error> {
+    let Some(first) = damage.errors.first() else {
+        return Ok(());
     };
-    let Some(at) = objects.iter().position(|object| object.object_id == id) else {
-        let sentence = format!(
+    let cause = sys::terminal::chain(first);
+    let sentence = format!("nothing was sent, since messages may be missing: {cause}");
+    Err(Error::new(first.reason(), sentence))
+}
+
+fn two_protocols(device: &str) -> Error {
+    Error::invalid(format!(
+        "{device} has sent HL7 and DICOM, and a receiver takes one: add --protocol hl7 or \
+         --protocol dicom"
+    ))
+}
+
+/// Finds what follows the object at which an earlier replay has stopped.
+struct Resumption {
+    part: Part,
+    /// That object, until it is listed.
+    awaited: Option<ObjectId>,
+}
+
+impl Resumption {
+    fn new(part: Part) -> Self {
+        let awaited = match part {
+            Part::All => None,
+            Part::After(id) | Part::StartAt(id) | Part::Only(id) => Some(id),
+        };
+        Self { part, awaited }
+    }
+
+    /// Is called with each selected object in turn.
+    fn includes(&mut self, id: ObjectId) -> bool {
+        let is_later = self.awaited.is_none();
+        let is_named = self.awaited.take_if(|awaited| *awaited == id).is_some();
+        match self.part {
+            Part::All | Part::After(_) => is_later,
+            Part::StartAt(_) => is_later || is_named,
+            Part::Only(_) => is_named,
+        }
+    }
+
+    fn require_found(&self) -> Result<(), Error> {
+        let Some(id) = self.awaited else {
+            return Ok(());
+        };
+        Err(Error::invalid(format!(
             "nothing was sent, since object {id} is not among the selected ones: name the device, \
              the period with its date, and the kinds of the replay that has stopped"
-        );
-        return Err(Error::invalid(sentence));
-    };
-    if matches!(part, Part::Only(_)) {
-        objects.truncate(at + 1);
+        )))
     }
-    Ok(objects.split_off(at + usize::from(matches!(part, Part::After(_)))))
 }
 
 /// The flows and offsets at which the parts of too large messages begin. Earlier releases have
@@ -111,12 +153,12 @@ fn remaining(mut objects: Vec<ObjectInfo>, part: Part) -> Result<Vec<ObjectInfo>
 struct Cuts<F>(HashSet<(F, u64)>);
 
 impl<F: Copy + Eq + Hash> Cuts<F> {
-    /// Takes the flow, offset and length of each incomplete object.
-    fn among(incomplete: impl Iterator<Item = (F, u64, u64)>) -> Self {
-        let full = incomplete.filter(|(_, _, bytes)| *bytes >= MESSAGE_BYTES_MAX);
-        let parts =
-            full.flat_map(|(flow, at, bytes)| [(flow, at), (flow, at.saturating_add(bytes))]);
-        Self(parts.collect())
+    /// Takes an incomplete object.
+    fn add(&mut self, flow: F, offset: u64, bytes: u64) {
+        if bytes >= MESSAGE_BYTES_MAX {
+            self.0.insert((flow, offset));
+            self.0.insert((flow, offset.saturating_add(bytes)));
+        }
     }
 
     fn is_part(&self, flow: F, offset: u64) -> bool {
@@ -137,7 +179,10 @@ fn omission(
         "hl7" if is_answer => Some(Omission::Answer),
         "hl7" => (may_be_order(kind) && !include_orders).then_some(Omission::Order),
         "dicom" if !is_image(object) => Some(Omission::NoImage),
-        "dicom" => (!associations.has(object.flow)).then_some(Omission::NoAssociation),
+        "dicom" => associations
+            .of(object.flow)
+            .is_none()
+            .then_some(Omission::NoAssociation),
         _ => Some(Omission::Protocol),
     };
     omission.or(is_part.then_some(Omission::TooLarge))
@@ -155,6 +200,7 @@ pub struct Summary {
     pub left_out: BTreeMap<Omission, Counts>,
     /// Gaps of the archive in the period.
     pub gaps: u64,
+    pub without_payloads: WithoutPayloads,
 }
 
 /// Messages by kind.
@@ -170,11 +216,22 @@ impl Summary {
             Some(omission) => self.left_out.entry(omission).or_default(),
             None => {
                 self.messages += 1;
+                self.extend_period(&object.time);
                 self.orders += u64::from(object.protocol == "hl7" && may_be_order(kind));
                 &mut self.kinds
             }
         };
         *counts.entry(kind.to_owned()).or_default() += 1;
+    }
+
+    /// The times of objects sort as text.
+    fn extend_period(&mut self, time: &str) {
+        if self.first.as_deref().is_none_or(|first| time < first) {
+            self.first = Some(time.to_owned());
+        }
+        if self.last.as_deref().is_none_or(|last| time > last) {
+            self.last = Some(time.to_owned());
+        }
     }
 }
 
@@ -183,8 +240,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_replay_resumes_at_the_named_object() {
+        let ids = [1, 2, 3].map(|byte| ObjectId::from_bytes([byte; 16]));
+        let unknown = ObjectId::from_bytes([9; 16]);
+        for (part, included, is_found) in [
+            (Part::All, [true, true, true], true),
+            (Part::After(ids[1]), [false, false, true], true),
+            (Part::StartAt(ids[1]), [false, true, true], true),
+            (Part::Only(ids[1]), [false, true, false], true),
+            (Part::After(unknown), [false, false, false], false),
+        ] {
+            let mut resumption = Resumption::new(part);
+            assert_eq!(ids.map(|id| resumption.includes(id)), included, "{part:?}");
+            assert_eq!(resumption.require_found().is_ok(), is_found, "{part:?}");
+        }
+    }
+
+    #[test]
     fn the_parts_of_a_too_large_message_are_recognized_by_their_place() {
-        let cuts = Cuts::among([('a', 200, MESSAGE_BYTES_MAX), ('b', 200, 60)].into_iter());
+        let mut cuts = Cuts(HashSet::new());
+        cuts.add('a', 200, MESSAGE_BYTES_MAX);
+        cuts.add('b', 200, 60);
         let rest = 200 + MESSAGE_BYTES_MAX;
         assert!(cuts.is_part('a', 200) && cuts.is_part('a', rest));
         for (flow, offset) in [

@@ -8,60 +8,99 @@ use common::error::Error;
 use envelope::id::FlowId;
 use protocols::mqtt::packet::Version;
 
-use super::{label, time_ms};
+use super::{is_damage, label};
+use crate::several::Listed;
+use crate::tallies::Tallies;
 
-/// For each of `kinds`, the object of that kind in each flow of `objects`, which are of `device`
-/// where it is named.
-pub(crate) fn find<'a, const N: usize>(
-    archive: &Archive,
-    device: Option<&str>,
-    objects: impl Iterator<Item = &'a ObjectInfo> + Clone,
-    kinds: [&str; N],
-) -> Result<[HashMap<FlowId, ObjectInfo>; N], Error> {
-    let mut found = kinds.map(|_| HashMap::new());
-    let flows: HashSet<_> = objects.clone().map(|object| object.flow).collect();
-    let times = objects.map(time_ms);
-    let Some((first_ms, last_ms)) = times.clone().min().zip(times.max()) else {
-        return Ok(found);
-    };
-    let mut query = Query::default();
-    query.device = device.map(str::to_owned);
-    query.messages = kinds.map(str::to_owned).into();
-    let mut end_ms = last_ms + ANSWER_DELAY_MS;
-    for back_ms in STEPS_BACK_MS {
-        let start_ms = first_ms.saturating_sub(back_ms);
-        query.period = Some(start_ms..std::mem::replace(&mut end_ms, start_ms));
-        // A damaged object is one that is not found.
-        for object in archive.query(query.clone())?.flatten() {
-            let kind = kinds
-                .iter()
-                .position(|kind| *kind == label(&object, "message"));
-            if let Some(kind) = kind.filter(|_| object.complete && flows.contains(&object.flow)) {
-                found[kind].insert(object.flow, object);
+/// For each flow of the latest chunks, its objects of `N` kinds, as far as they are archived.
+#[derive(Default)]
+pub(crate) struct Handshakes<const N: usize>(HashMap<FlowId, [Option<Listed>; N]>);
+
+impl<const N: usize> Handshakes<N> {
+    /// Finds those in the flows of `objects`, and may forget those of other flows.
+    pub(crate) fn load<'a>(
+        &mut self,
+        archives: &[Archive],
+        objects: impl Iterator<Item = &'a ObjectInfo>,
+        kinds: [&str; N],
+    ) -> Result<(), Error> {
+        if self.0.len() > FLOWS_MAX {
+            self.0.clear();
+        }
+        let mut flows = HashSet::new();
+        let mut tallies = Tallies::default();
+        for object in objects.filter(|it| !self.0.contains_key(&it.flow)) {
+            flows.insert(object.flow);
+            tallies.add_object(object);
+        }
+        let Some((first_ms, last_ms)) = tallies.period() else {
+            return Ok(());
+        };
+        for flow in &flows {
+            self.0.insert(*flow, kinds.map(|_| None));
+        }
+
+        let mut query = Query::default();
+        query.device = tallies.only_device().map(str::to_owned);
+        query.messages = kinds.map(str::to_owned).into();
+        let mut end_ms = last_ms + ANSWER_DELAY_MS;
+        for back_ms in STEPS_BACK_MS {
+            let start_ms = first_ms.saturating_sub(back_ms);
+            query.period = Some(start_ms..std::mem::replace(&mut end_ms, start_ms));
+            self.search(archives, &query)?;
+            if flows.iter().flat_map(|it| &self.0[it]).all(Option::is_some) {
+                break;
             }
         }
-        if found.iter().all(|of_kind| of_kind.len() == flows.len()) {
-            break;
-        }
+        Ok(())
     }
-    Ok(found)
+
+    /// In the order of the kinds.
+    pub(crate) fn of(&self, flow: FlowId) -> Option<&[Option<Listed>; N]> {
+        self.0.get(&flow)
+    }
+
+    fn search(&mut self, archives: &[Archive], query: &Query) -> Result<(), Error> {
+        for (origin, archive) in archives.iter().enumerate() {
+            for object in archive.query(query.clone())? {
+                let object = match object {
+                    // A damaged object is one that is not found.
+                    Err(error) if is_damage(&error) => continue,
+                    object => object?,
+                };
+                let message = label(&object, "message");
+                if object.complete
+                    && let Some(kind) = query.messages.iter().position(|it| it == message)
+                    && let Some(found) = self.0.get_mut(&object.flow)
+                {
+                    found[kind] = Some((origin, object));
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
-/// The version of MQTT in the flows of `objects`. CONNECT, which has a password, is not decrypted.
-pub fn mqtt_versions(
-    archive: &Archive,
-    device: Option<&str>,
-    objects: &[ObjectInfo],
-) -> Result<HashMap<FlowId, Version>, Error> {
-    let published = objects
-        .iter()
-        .filter(|it| label(it, "message") == "PUBLISH");
-    let [connacks] = find(archive, device, published, ["CONNACK"])?;
-    let versions = connacks
-        .values()
-        .map(|it| (it.flow, Version::of_connack(it.bytes)));
-    Ok(versions.collect())
+/// The versions of MQTT in flows. CONNECT, which has a password, is not decrypted.
+#[derive(Default)]
+pub struct MqttVersions(Handshakes<1>);
+
+impl MqttVersions {
+    /// Finds those of a chunk, and may forget others.
+    pub fn load(&mut self, archives: &[Archive], chunk: &[Listed]) -> Result<(), Error> {
+        let objects = chunk.iter().map(|(_, object)| object);
+        let published = objects.filter(|it| label(it, "message") == "PUBLISH");
+        self.0.load(archives, published, ["CONNACK"])
+    }
+
+    pub fn of(&self, flow: FlowId) -> Option<Version> {
+        let (_, connack) = self.0.of(flow)?[0].as_ref()?;
+        Some(Version::of_connack(connack.bytes))
+    }
 }
+
+/// So many flows of earlier chunks are remembered: a lasting one is not searched for each chunk.
+const FLOWS_MAX: usize = 8_192;
 
 /// A client of MQTT may publish before its broker has answered.
 const ANSWER_DELAY_MS: u64 = 60_000;

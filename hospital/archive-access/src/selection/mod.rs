@@ -1,73 +1,132 @@
-//! The objects that a query selects, by their labels. Needs no key.
+//! The objects that a query selects, by their labels. Needs no key, and holds no list of them.
 
+pub mod absent;
+mod chunks;
 pub mod handshakes;
 pub mod kinds;
+mod subset;
 
-use archive::reader::{Archive, GapInfo, ObjectInfo, Query};
+use std::collections::BTreeSet;
+
+use archive::reader::{Archive, ObjectInfo, Query};
 use common::error::Error;
 use common::reason::Reason;
-use common::text::grouped;
-use common::time::parse_rfc3339;
-use envelope::segment::GapCause;
+use envelope::segment::Gap;
 
+use self::absent::Absent;
+pub(crate) use self::chunks::Chunks;
 use self::kinds::KindFilter;
-use crate::several::{self, Origins};
+pub use self::subset::Subset;
+use crate::several;
+use crate::tallies::Tallies;
 
-/// The selected objects, the gaps among them, and what could not be read.
+/// Objects that can be listed repeatedly: what is archived meanwhile is not among them.
 pub struct Selection {
-    /// The device that the query names.
-    pub device: Option<String>,
-    pub objects: Vec<ObjectInfo>,
-    pub origins: Origins,
-    pub gaps: Vec<GapInfo>,
-    pub damage: Vec<Error>,
-    pub kinds: KindFilter,
+    live: Vec<Archive>,
+    snapshots: Vec<Archive>,
+    query: Query,
+    /// `None` for all devices.
+    devices: Option<BTreeSet<String>>,
+    subset: Option<Subset>,
 }
 
 impl Selection {
-    pub fn read(archives: &[Archive], query: &Query) -> Result<Self, Error> {
-        Self::of_devices(archives, query, |_| true)
+    pub fn new(archives: &[Archive], query: Query) -> Result<Self, Error> {
+        let snapshots = archives.iter().map(Archive::snapshot);
+        Ok(Self {
+            live: archives.to_vec(),
+            snapshots: snapshots.collect::<Result<_, _>>()?,
+            devices: query.device.clone().map(|device| BTreeSet::from([device])),
+            query,
+            subset: None,
+        })
     }
 
-    /// Reads the archives once for any number of devices. A gap without a device may be of each.
-    pub(crate) fn of_devices(
-        archives: &[Archive],
-        query: &Query,
-        is_selected: impl Fn(&str) -> bool,
-    ) -> Result<Self, Error> {
-        let mut objects = Vec::new();
-        let mut damage = Vec::new();
-        let (mut kinds, of_any_kind) = KindFilter::split(query);
-        let mut origins = Origins::default();
-        for object in several::objects(archives, &of_any_kind)? {
-            match object {
-                Ok((origin, object)) if is_selected(&object.device) && kinds.selects(&object) => {
-                    origins.insert(&object, origin);
-                    objects.push(object);
+    /// Selects any number of devices, for which the archives are read once.
+    pub fn of_devices(mut self, devices: &BTreeSet<String>) -> Self {
+        self.query.device = devices.first().filter(|_| devices.len() == 1).cloned();
+        self.devices = Some(devices.clone());
+        self
+    }
+
+    /// From now on only these of its objects are selected.
+    pub fn restrict(&mut self, subset: Subset) {
+        self.subset = Some(subset);
+    }
+
+    /// How many objects each device has. Damage is skipped.
+    pub fn tallies(&self) -> Result<Tallies, Error> {
+        if let Some(subset) = &self.subset {
+            return Ok(subset.tallies.clone());
+        }
+
+        let mut tallies = Tallies::default();
+        if several::may_overlap(&self.snapshots) {
+            let mut chunks = self.chunks()?;
+            while let Some(chunk) = chunks.next_chunk()? {
+                for (_, object) in &chunk {
+                    tallies.add_object(object);
                 }
-                Ok(_) => {}
-                Err(error) if is_damage(&error) => damage.push(error),
-                Err(error) => return Err(error),
             }
-            if objects.len() + damage.len() > OBJECTS_MAX {
-                let sentence = format!(
-                    "more than {} objects are selected: name a device, or a shorter period",
-                    grouped(OBJECTS_MAX as u64)
-                );
-                return Err(Error::invalid(sentence));
+        } else {
+            for archive in &self.snapshots {
+                let mut of_archive = archive.tally(&self.query)?;
+                of_archive.retain(|device, _| self.has_device(device));
+                tallies.add_all(of_archive);
             }
         }
-        // The list of objects has met the same damage.
-        let gaps = several::gaps(archives, query)?.flatten().map(|it| it.1);
-        let gaps = gaps.filter(|it| it.gap.device.is_empty() || is_selected(&it.gap.device));
-        Ok(Self {
-            device: query.device.clone(),
-            kinds,
-            objects,
-            origins,
-            gaps: gaps.collect(),
-            damage,
-        })
+        Ok(tallies)
+    }
+
+    /// What `--message` selects and leaves out. Damage is skipped.
+    pub fn kinds(&self) -> Result<KindFilter, Error> {
+        let (mut kinds, of_any_kind) = KindFilter::split(&self.query);
+        if !self.query.messages.is_empty() {
+            for (_, object) in several::objects(&self.snapshots, &of_any_kind)?.flatten() {
+                kinds.selects(&object);
+            }
+        }
+        Ok(kinds)
+    }
+
+    pub(crate) fn archives(&self) -> &[Archive] {
+        &self.snapshots
+    }
+
+    pub(crate) fn query(&self) -> &Query {
+        &self.query
+    }
+
+    pub(crate) fn is_restricted(&self) -> bool {
+        self.subset.is_some()
+    }
+
+    pub(crate) fn named_devices(&self) -> BTreeSet<String> {
+        self.devices.clone().unwrap_or_default()
+    }
+
+    /// What has no device, such as the gap of an unclean stop, may be of each.
+    pub(crate) fn has_device(&self, device: &str) -> bool {
+        device.is_empty() || self.devices.as_ref().is_none_or(|it| it.contains(device))
+    }
+
+    pub(crate) fn chunks(&self) -> Result<Chunks<'_>, Error> {
+        Chunks::new(self)
+    }
+
+    /// Counts the gaps, and finds the damage at an archive's end, which no chunk shows.
+    pub(crate) fn absent(&self) -> Result<Absent, Error> {
+        Absent::count(self.gaps()?)
+    }
+
+    /// Those of the live archives, since a snapshot's end is not compared with the ledger.
+    pub(crate) fn gaps(&self) -> Result<impl Iterator<Item = Result<Gap, Error>>, Error> {
+        let gaps = several::gaps(&self.live, &self.query)?;
+        let gaps = gaps.map(|found| found.map(|(_, info)| info.gap));
+        Ok(gaps.filter(move |gap| match gap {
+            Ok(gap) => self.has_device(&gap.device),
+            Err(_) => true,
+        }))
     }
 }
 
@@ -76,26 +135,10 @@ pub(crate) fn is_damage(error: &Error) -> bool {
     [Reason::Storage, Reason::OpenFailed].contains(&error.reason())
 }
 
-/// When an object's first byte passed, in milliseconds since 1970-01-01 UTC.
-pub fn time_ms(object: &ObjectInfo) -> u64 {
-    parse_rfc3339(&object.time).unwrap_or(0)
-}
-
 /// A label of an object; empty where it has none.
 pub fn label<'a>(object: &'a ObjectInfo, name: &str) -> &'a str {
     object.label.get(name).map_or("", String::as_str)
 }
 
-/// The cause of a gap as lists and exports name it.
-pub fn cause_name(cause: GapCause) -> &'static str {
-    match cause {
-        GapCause::QueueFull => "queue-full",
-        GapCause::NoDataKey => "no-data-key",
-        GapCause::Storage => "storage",
-        GapCause::UncleanStop => "unclean-stop",
-        GapCause::Shutdown => "shutdown",
-    }
-}
-
-/// A selection is held in memory, with about a kilobyte for each object.
-const OBJECTS_MAX: usize = 1_000_000;
+#[cfg(test)]
+mod tests;

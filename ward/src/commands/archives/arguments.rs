@@ -6,6 +6,7 @@ use clap::{ArgGroup, Args};
 use envelope::id::ArchiveId;
 
 use super::reason::ReasonArgument;
+use super::search::SearchArgument;
 use super::selection::SelectionArguments;
 
 /// How strictly to check.
@@ -48,6 +49,8 @@ pub(crate) struct ExportArchiveArguments {
     pub(crate) readable: Option<PathBuf>,
     #[command(flatten)]
     pub(super) selection: SelectionArguments,
+    #[command(flatten)]
+    pub(super) search: SearchArgument,
     /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
     /// the export, without Ward.
     #[arg(long, value_name = "FILE", conflicts_with = "readable")]

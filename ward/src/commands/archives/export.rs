@@ -2,9 +2,12 @@
 
 use std::path::Path;
 
-use archive::reader::{Archive, DataKeySource, Exported, Filter};
+use archive::reader::{Archive, DataKeySource, Exported, Query};
+use archive_access::encrypted;
+use archive_access::patients::{Search, Searched};
 use archive_access::reading::Reading;
-use archive_access::selection::kinds::KindFilter;
+use archive_access::selection::Selection;
+use archive_access::selection::absent::WithoutPayloads;
 use common::archive_read::Purpose;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -13,7 +16,8 @@ use super::arguments::ExportArchiveArguments;
 use super::each;
 use super::known_devices;
 use super::open::archive;
-use super::selection::warn_of_unknown_kinds;
+use super::search;
+use super::selection::{warn_of_payloads, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -23,50 +27,58 @@ use crate::output::Output;
 pub(crate) async fn run(
     global: &GlobalOptions,
     arguments: &ExportArchiveArguments,
+    search: Option<&Search>,
     dir: &Path,
 ) -> Result<(), Failure> {
     let (query, _) = arguments.selection.query()?;
     let archive = archive(global)?;
+    let archives = std::slice::from_ref(&archive);
     // Before hours of copying.
-    let client = arguments.data_keys.as_ref().map(|_| client(global));
-    let client = client.transpose()?;
-    if !query.messages.is_empty() {
-        let (mut kinds, of_any_kind) = KindFilter::split(&query);
-        // The export reports damage.
-        for object in archive.query(of_any_kind)?.flatten() {
-            kinds.selects(&object);
-        }
-        warn_of_unknown_kinds(&kinds);
-        kinds.require_match()?;
+    let needs_kms = arguments.data_keys.is_some() || search.is_some();
+    let client = needs_kms.then(|| client(global)).transpose()?;
+
+    let mut selection = Selection::new(archives, query.clone())?;
+    let kinds = selection.kinds()?;
+    warn_of_unknown_kinds(&kinds);
+    kinds.require_match()?;
+    let mut searched = Searched::default();
+    if let (Some(search), Some(client)) = (search, &client) {
+        let reading = Reading::new(client, Purpose::Export, arguments.reason.text());
+        searched = search::restrict(&mut selection, search, reading).await?;
     }
-    let exported = archive.export_selected(&query, dir)?;
+
+    let without_payloads = WithoutPayloads::read(archives, &query)?;
+    let exported = encrypted::export(&archive, &selection, dir)?;
     if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
         let reading = Reading::new(&client, Purpose::Export, arguments.reason.text());
         let reading = match exported.objects {
             // Without a segment the folder is no archive.
             0 => reading,
-            _ => reading.of(Archive::open(dir)?.list(Filter::default())?.flatten()),
+            _ => reading.of(Archive::open(dir)?.tally(&Query::default())?),
         };
         let written = write_data_keys(&reading, &exported, path).await;
         let remedy = format!("remove {} before you export again", dir.display());
         written.map_err(|failure| failure.and(remedy))?;
     }
+
     let view = ExportView {
         objects: exported.objects,
         bytes: exported.bytes,
         data_keys: exported.keys.len() as u64,
         damaged: exported.damaged,
+        without_payloads,
     };
     each::print(global, &view)?;
+    warn_of_payloads(&view.without_payloads);
     if let Some(device) = query.device.filter(|_| view.objects == 0) {
-        known_devices::check(&[archive], &device);
+        known_devices::check(archives, &device);
     }
     match exported.damage {
         Some(why) => Err(Failure::from(why).of(format!(
             "the export omits {} damaged ranges of the archive",
             exported.damaged
         ))),
-        None => Ok(()),
+        None => search::require_opened(&searched),
     }
 }
 
@@ -101,6 +113,7 @@ struct ExportView {
     data_keys: u64,
     /// Places of the archive that could not be read.
     damaged: u64,
+    without_payloads: WithoutPayloads,
 }
 
 impl Output for ExportView {

@@ -1,13 +1,14 @@
 //! `ward archive gaps`: what was forwarded and is not in the archive. Needs no KMS.
 
 use archive::reader::{GapInfo, Query};
-use archive_access::selection::cause_name;
+use archive_access::selection::absent::{WithoutPayloads, cause_name};
 use archive_access::several;
 use common::time::rfc3339_or_unknown;
 use envelope::segment::{Range, UNKNOWN_OFFSET};
 use serde::Serialize;
 
 use super::merged::{Merged, PartialArgument};
+use super::selection::warn_of_payloads;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Format, json_lines, line, table_pages, text_lines};
@@ -17,17 +18,26 @@ use crate::time::shown_again;
 /// Lists the gaps, in the order they were recorded.
 pub(crate) fn run(global: &GlobalOptions, partial: &PartialArgument) -> Result<(), Failure> {
     let merged = Merged::open(global, partial)?;
-    let listed = print_gaps(global, &merged);
+    let mut without_payloads = WithoutPayloads::default();
+    let listed = print_gaps(global, &merged, &mut without_payloads);
+    warn_of_payloads(&without_payloads);
     listed.and(merged.warn_of_unread_blocking(global, 0))
 }
 
-fn print_gaps(global: &GlobalOptions, merged: &Merged) -> Result<(), Failure> {
+fn print_gaps(
+    global: &GlobalOptions,
+    merged: &Merged,
+    without_payloads: &mut WithoutPayloads,
+) -> Result<(), Failure> {
     let gaps = several::gaps(&merged.archives, &Query::default())?.map(|found| {
-        let (origin, gap) = found?;
+        let (origin, info) = found?;
+        if info.gap.is_omission() {
+            without_payloads.add(&info.gap);
+        }
         let archive = merged.name(origin);
         Ok::<_, Failure>(GapView {
             archive,
-            ..gap.into()
+            ..info.into()
         })
     });
     let mut gaps = gaps.peekable();
@@ -68,6 +78,7 @@ struct RangeView {
 
 impl From<GapInfo> for GapView {
     fn from(GapInfo { flow, gap }: GapInfo) -> Self {
+        let cause = cause_name(&gap);
         let whole_flows = flow.as_bytes().iter().all(|byte| *byte == 0);
         let [to_service, to_device] = gap.ranges.map(range);
         Self {
@@ -75,7 +86,7 @@ impl From<GapInfo> for GapView {
             device: gap.device,
             flow: (!whole_flows).then(|| flow.to_string()),
             flows: gap.flows,
-            cause: cause_name(gap.cause),
+            cause,
             from: rfc3339_or_unknown(gap.from_ms),
             to: rfc3339_or_unknown(gap.to_ms),
             to_service,

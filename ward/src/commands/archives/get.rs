@@ -26,7 +26,7 @@ pub(crate) struct GetArguments {
 pub(crate) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
     let (archive, object) = locate(global, arguments.object)?;
     let client = client(global)?;
-    let reading = Reading::new(&client, Purpose::Get, arguments.reason.text()).of([&object]);
+    let reading = Reading::new(&client, Purpose::Get, arguments.reason.text()).of(&object);
     let mut out = Stdout::lock();
     archive.opener(&reading).open(&object, &mut out).await?;
     out.finish()

@@ -1,24 +1,34 @@
-//! `ward archive list`: JSON lines, or a table, of the objects in the archive. Needs no KMS.
+//! `ward archive list`: JSON lines, or a table, of the objects in the archive. Needs no KMS,
+//! unless it searches for a patient.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-use archive::reader::ObjectInfo;
+use archive::reader::{ObjectInfo, Query};
+use archive_access::patients::Search;
+use archive_access::reading::Reading;
+use archive_access::selection::Selection;
+use archive_access::selection::absent::WithoutPayloads;
 use archive_access::selection::kinds::KindFilter;
-use archive_access::selection::time_ms;
-use archive_access::several;
+use archive_access::several::{self, Listed};
 use clap::Args;
+use common::archive_read::Purpose;
+use common::error::Error;
+use common::reason::Reason;
 use common::text::counted;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
 use super::known_devices;
 use super::merged::{Merged, PartialArgument};
-use super::order::{self, OrderArguments};
-use super::selection::{SelectionArguments, warn_of_unknown_kinds};
+use super::order::OrderArguments;
+use super::reason::ReasonArgument;
+use super::search::{self, SearchArgument};
+use super::selection::{SelectionArguments, warn_of_payloads, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
+use crate::client::{call_kms, client};
 use crate::error::Failure;
-use crate::output::{Format, json_lines, line, table_pages, text_lines};
+use crate::output::{Format, json, line, lines, table_pages, text_lines};
 use crate::progress;
 use crate::screen;
 use crate::time::{formatted, local};
@@ -29,6 +39,10 @@ pub(crate) struct ListArguments {
     #[command(flatten)]
     selection: SelectionArguments,
     #[command(flatten)]
+    search: SearchArgument,
+    #[command(flatten)]
+    reason: ReasonArgument,
+    #[command(flatten)]
     order: OrderArguments,
     #[command(flatten)]
     partial: PartialArgument,
@@ -36,41 +50,145 @@ pub(crate) struct ListArguments {
 
 pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let (query, period) = arguments.selection.query()?;
+    let search = arguments.search.parse(&arguments.reason)?;
     let merged = Merged::open(global, &arguments.partial)?;
-    let count = Cell::new(0);
-    let (mut kinds, of_any_kind) = KindFilter::split(&query);
-    let objects = several::objects(&merged.archives, &of_any_kind)?;
-    let objects = objects.filter(|it| it.as_ref().map_or(true, |found| kinds.selects(&found.1)));
-    let objects = arguments.order.apply(objects, order::objects_max())?;
-    let objects = objects.map(|found| {
-        let (origin, object) = found?;
-        let archive = merged.name(origin);
-        let view = ObjectView {
-            archive,
-            ..object.into()
-        };
-        count.set(count.get() + 1);
-        progress::report(counted(count.get(), "object"));
-        Ok(view)
-    });
-    let suffix = merged.suffix() + &period.suffix();
-    match global.format_of_lists() {
-        Format::Json => json_lines(objects)?,
-        Format::Text if screen::get().is_some() => {
-            let listed = table_pages(COLUMNS, objects.map(|object| Ok(object?.cells())));
-            line(counted(count.get(), "object") + &suffix).and(listed)?;
-        }
-        Format::Text => {
-            let total = || Ok(counted(count.get(), "object") + &suffix);
-            let lines = objects.map(|object| Ok(object?.line()));
-            text_lines(HEADING, lines.chain(std::iter::once_with(total)))?;
-        }
+    let list = List {
+        arguments,
+        merged: &merged,
+        layout: match global.format_of_lists() {
+            Format::Json => Layout::Json,
+            Format::Text if screen::get().is_some() => Layout::Table,
+            Format::Text => Layout::Lines,
+        },
+        suffix: merged.suffix() + &period.suffix(),
+        count: Cell::new(0),
+    };
+
+    match &search {
+        Some(search) => call_kms(global, list.print_found(global, &query, search))?,
+        None => list.print_all(&query)?,
     }
-    warn_of_unknown_kinds(&kinds);
-    if let Some(device) = query.device.filter(|_| count.get() == 0) {
+    if let Some(device) = query.device.filter(|_| list.count.get() == 0) {
         known_devices::check(&merged.archives, &device);
     }
     merged.warn_of_unread_blocking(global, period.range().start)
+}
+
+/// Each object becomes a row of text at once, which can wait for its turn in a file.
+struct List<'a> {
+    arguments: &'a ListArguments,
+    merged: &'a Merged,
+    layout: Layout,
+    /// What follows the number of objects.
+    suffix: String,
+    count: Cell<u64>,
+}
+
+enum Layout {
+    Json,
+    /// A row has its cells between tabs.
+    Table,
+    Lines,
+}
+
+impl List<'_> {
+    fn print_all(&self, query: &Query) -> Result<(), Failure> {
+        let archives = &self.merged.archives;
+        let order = &self.arguments.order;
+        let (mut kinds, of_any_kind) = KindFilter::split(query);
+        let objects = several::objects(archives, &of_any_kind)?;
+        let objects = objects.filter(|found| match found {
+            Ok((_, object)) => kinds.selects(object),
+            Err(_) => true,
+        });
+
+        if order.is_as_archived() {
+            self.print(objects.map(|found| self.row(found?, None)))?;
+        } else {
+            let mut sorter = order.sorter();
+            let mut damage = None;
+            for found in objects {
+                match found {
+                    Ok(listed) => sorter.push(order.key(&listed.1), self.row(listed, None)?)?,
+                    Err(error) => damage = damage.or(Some(error)),
+                }
+            }
+            self.print(sorter.finish().chain(damage.map(Err)))?;
+        }
+
+        warn_of_unknown_kinds(&kinds);
+        warn_of_payloads(&WithoutPayloads::read(archives, query)?);
+        Ok(())
+    }
+
+    async fn print_found(
+        &self,
+        global: &GlobalOptions,
+        query: &Query,
+        search: &Search,
+    ) -> Result<(), Failure> {
+        let client = client(global)?;
+        let selection = Selection::new(&self.merged.archives, query.clone())?;
+        let reading = Reading::new(&client, Purpose::Show, self.arguments.reason.text());
+
+        let order = &self.arguments.order;
+        let mut sorter = order.sorter();
+        let found = |listed: &Listed, has_others: bool| {
+            let row = self.row(listed.clone(), Some(has_others))?;
+            sorter.push(order.key(&listed.1), row)
+        };
+        let searched = search.run(&selection, reading, search::report_progress, found);
+        let searched = Box::pin(searched).await?;
+        self.print(sorter.finish())?;
+
+        warn_of_unknown_kinds(&selection.kinds()?);
+        search::warn(&searched);
+        warn_of_payloads(&searched.shortfall.without_payloads);
+        search::require_opened(&searched)
+    }
+
+    fn row(
+        &self,
+        (origin, object): Listed,
+        has_other_patients: Option<bool>,
+    ) -> Result<String, Error> {
+        self.count.set(self.count.get() + 1);
+        if self.count.get().is_multiple_of(PROGRESS_OBJECTS) {
+            progress::report(counted(self.count.get(), "object"));
+        }
+
+        let view = ObjectView {
+            archive: self.merged.name(origin),
+            has_other_patients,
+            ..object.into()
+        };
+        match self.layout {
+            Layout::Json => json(&view).map_err(|it| Error::new(Reason::Internal, it.sentence())),
+            Layout::Table => {
+                let cells = view.cells().map(|cell| visible_value(&cell).into_owned());
+                Ok(cells.join("\t"))
+            }
+            Layout::Lines => Ok(view.line()),
+        }
+    }
+
+    fn print(&self, rows: impl Iterator<Item = Result<String, Error>>) -> Result<(), Failure> {
+        let rows = rows.map(|row| row.map_err(Failure::from));
+        let total = || counted(self.count.get(), "object") + &self.suffix;
+        match self.layout {
+            Layout::Json => lines(rows.map(|row| Ok((row? + "\n").into_bytes()))),
+            Layout::Table => {
+                let listed = table_pages(COLUMNS, rows.map(|row| Ok(cells_of(&row?))));
+                line(total()).and(listed)
+            }
+            Layout::Lines => text_lines(HEADING, rows.chain(std::iter::once_with(total).map(Ok))),
+        }
+    }
+}
+
+fn cells_of(row: &str) -> [String; COLUMNS.len()] {
+    let mut cells = row.splitn(COLUMNS.len(), '\t');
+    std::array::from_fn(|_| cells.next().unwrap_or_default().to_owned())
 }
 
 #[derive(Serialize)]
@@ -91,6 +209,9 @@ pub(super) struct ObjectView {
     complete: bool,
     flow: String,
     offset: u64,
+    /// Only in a search for a patient.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    has_other_patients: Option<bool>,
     /// What the gateway read of it: `message`, `status` of an answer, and names of applications.
     #[serde(flatten)]
     label: BTreeMap<&'static str, String>,
@@ -100,7 +221,7 @@ impl From<ObjectInfo> for ObjectView {
     fn from(object: ObjectInfo) -> Self {
         Self {
             archive: None,
-            time_ms: time_ms(&object),
+            time_ms: object.time_ms(),
             object_id: object.object_id.to_string(),
             device: object.device,
             protocol: object.protocol,
@@ -111,6 +232,7 @@ impl From<ObjectInfo> for ObjectView {
             complete: object.complete,
             flow: object.flow.to_string(),
             offset: object.offset,
+            has_other_patients: None,
             label: object.label,
         }
     }
@@ -148,6 +270,9 @@ impl ObjectView {
         visible_value(line.trim_end()).into_owned()
     }
 }
+
+/// The progress is updated after so many.
+const PROGRESS_OBJECTS: u64 = 1_000;
 
 const COLUMNS: [&str; 6] = [
     "OBJECT ID",

@@ -17,6 +17,7 @@ mod patients;
 mod readable;
 mod reason;
 mod replay;
+mod search;
 mod selection;
 mod show;
 pub(crate) mod stats;
@@ -128,11 +129,17 @@ fn export_each(global: &GlobalOptions, arguments: &ExportArchiveArguments) -> Re
     let Some(dir) = arguments.readable.as_ref().or(arguments.out.as_ref()) else {
         unreachable!("clap demands one of the group")
     };
+    let search = arguments.search.parse(&arguments.reason)?;
+    let search = search.as_ref();
+
     each::export(global, dir, |one, dir| {
         if arguments.readable.is_some() || arguments.format == ExportFormat::Readable {
-            return call_kms(one, readable::run(one, arguments, dir));
+            return call_kms(one, readable::run(one, arguments, search, dir));
+        }
+        if search.is_some() {
+            return call_kms(one, export::run(one, arguments, search, dir));
         }
         // Needs a KMS only for data keys that are asked for.
-        runtime::block_on(export::run(one, arguments, dir))
+        runtime::block_on(export::run(one, arguments, search, dir))
     })
 }

@@ -10,6 +10,7 @@ use envelope::id::ObjectId;
 use crate::archive_location;
 use crate::arguments::GlobalOptions;
 use crate::error::{Failure, Reason};
+use crate::output::print_note;
 
 /// Opens the archive of the data directory, or the folder or the store that is one itself.
 pub(super) fn archive(global: &GlobalOptions) -> Result<Archive, Failure> {
@@ -35,7 +36,8 @@ pub(super) fn locate(
     };
     let mut failures = Vec::new();
     for location in locations(global) {
-        match at(location).and_then(search) {
+        let archive = archive_location::open(location).map_err(Failure::from);
+        match archive.and_then(search) {
             Ok(found) => return Ok(found),
             Err(failure) => failures.push(failure),
         }
@@ -55,9 +57,17 @@ pub(super) fn locations(global: &GlobalOptions) -> Vec<&Path> {
     named.filter(|dir| seen.insert(resolved(dir))).collect()
 }
 
-/// Opens a folder or a location in a store.
+/// Opens a folder, or a location in a store with a warning of what that may lack.
 pub(super) fn at(location: &Path) -> Result<Archive, Failure> {
-    Ok(archive_location::open(location)?)
+    let archive = archive_location::open(location)?;
+    if archive.is_in_store() {
+        print_note(format_args!(
+            "warning: {} has only uploaded segments: newer ones may be absent, also of times \
+             before its latest object",
+            location.display()
+        ));
+    }
+    Ok(archive)
 }
 
 fn of_data_dir(dir: &Path) -> Result<Archive, Failure> {

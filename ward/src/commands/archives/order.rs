@@ -1,11 +1,9 @@
-//! The order of `ward archive list`. Any other than the archive's needs all objects in memory.
-
-use std::cmp::Ordering;
+//! The order of `ward archive list`.
 
 use archive::reader::ObjectInfo;
-use archive_access::several::Found;
+use archive_access::selection::label;
+use archive_access::spill::Sorter;
 use clap::{Args, ValueEnum};
-use common::error::Error;
 
 #[derive(Args, Debug)]
 pub(super) struct OrderArguments {
@@ -27,88 +25,25 @@ enum SortKey {
     Bytes,
 }
 
-/// An object that waits for its turn. As a map, its labels would double its size.
-struct Held {
-    origin: usize,
-    object: ObjectInfo,
-    labels: Box<[(&'static str, String)]>,
-}
-
-type Listed<'a> = Box<dyn Iterator<Item = Found<ObjectInfo>> + 'a>;
-
-/// One for each KiB of memory, of which they take about half.
-pub(super) fn objects_max() -> u64 {
-    sys::memory::available().map_or(u64::MAX, |bytes| bytes / 1024)
-}
-
 impl OrderArguments {
-    /// Damage is reported after the objects. More than `objects_max` are not sorted, but refused.
-    pub(super) fn apply<'a>(
-        &self,
-        objects: impl Iterator<Item = Found<ObjectInfo>> + 'a,
-        objects_max: u64,
-    ) -> Result<Listed<'a>, Error> {
-        if self.sort.is_none() && !self.reverse {
-            return Ok(Box::new(objects));
-        }
-        let mut held = Vec::new();
-        let mut damage = None;
-        for found in objects {
-            match found {
-                Ok(_) if held.len() as u64 >= objects_max => return Err(too_many(objects_max)),
-                Ok((origin, object)) => held.push(Box::new(Held::new(origin, object))),
-                Err(error) => damage = Some(error),
-            }
-        }
-        if let Some(key) = self.sort {
-            held.sort_by(|one, other| key.compare(one, other));
-        }
-        if self.reverse {
-            held.reverse();
-        }
-        let objects = held.into_iter().map(|it| Ok(it.release()));
-        Ok(Box::new(objects.chain(damage.map(Err))))
-    }
-}
-
-fn too_many(objects_max: u64) -> Error {
-    Error::invalid(format!(
-        "this host has memory to sort {objects_max} objects, and more are selected: select fewer \
-         with --device, --from or --to, or leave out --sort and --reverse"
-    ))
-}
-
-impl SortKey {
-    fn compare(self, one: &Held, other: &Held) -> Ordering {
-        match self {
-            Self::Time => one.object.time.cmp(&other.object.time),
-            Self::Device => one.object.device.cmp(&other.object.device),
-            Self::Protocol => one.object.protocol.cmp(&other.object.protocol),
-            Self::Message => one.message().cmp(&other.message()),
-            Self::Bytes => one.object.bytes.cmp(&other.object.bytes),
-        }
-    }
-}
-
-impl Held {
-    fn new(origin: usize, mut object: ObjectInfo) -> Self {
-        let mut labels = Vec::with_capacity(object.label.len());
-        labels.extend(std::mem::take(&mut object.label));
-        Self {
-            origin,
-            object,
-            labels: labels.into(),
-        }
+    pub(super) fn is_as_archived(&self) -> bool {
+        self.sort.is_none() && !self.reverse
     }
 
-    fn message(&self) -> Option<&String> {
-        let label = self.labels.iter().find(|(name, _)| *name == "message");
-        label.map(|(_, value)| value)
+    pub(super) fn sorter(&self) -> Sorter {
+        Sorter::new(self.reverse)
     }
 
-    fn release(mut self) -> (usize, ObjectInfo) {
-        self.object.label.extend(self.labels);
-        (self.origin, self.object)
+    /// The bytes by which an object is sorted.
+    pub(super) fn key(&self, object: &ObjectInfo) -> Vec<u8> {
+        match self.sort {
+            None => Vec::new(),
+            Some(SortKey::Time) => object.time_ms().to_be_bytes().into(),
+            Some(SortKey::Device) => object.device.as_str().into(),
+            Some(SortKey::Protocol) => object.protocol.as_str().into(),
+            Some(SortKey::Message) => label(object, "message").into(),
+            Some(SortKey::Bytes) => object.bytes.to_be_bytes().into(),
+        }
     }
 }
 
@@ -118,31 +53,23 @@ mod tests {
 
     use super::*;
 
-    fn objects() -> Vec<ObjectInfo> {
+    #[test]
+    fn sizes_are_sorted_as_numbers() {
         let released = "../cluster-tests/released/741cdddd/site/core/archive";
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(released);
         let list = Archive::open(&folder).unwrap().list(Filter::default());
-        list.unwrap().map(Result::unwrap).collect()
-    }
-
-    fn ordered(reverse: bool, objects_max: usize) -> Result<Vec<ObjectInfo>, Error> {
+        let mut object = list.unwrap().next().unwrap().unwrap();
         let order = OrderArguments {
-            sort: None,
-            reverse,
+            sort: Some(SortKey::Bytes),
+            reverse: true,
         };
-        let found = objects().into_iter().map(|it| Ok((0, it)));
-        let list = order.apply(found, objects_max as u64)?;
-        list.map(|found| Ok(found?.1)).collect()
-    }
 
-    #[test]
-    fn only_a_list_that_is_held_in_memory_has_a_limit() {
-        let mut all = objects();
-        assert!(all.iter().any(|it| !it.label.is_empty()));
-        assert_eq!(ordered(false, 0).unwrap(), all);
-        all.reverse();
-        assert_eq!(ordered(true, all.len()).unwrap(), all);
-        let refusal = ordered(true, all.len() - 1).unwrap_err();
-        assert!(refusal.message().contains("select fewer"), "{refusal}");
+        let mut sorter = order.sorter();
+        for bytes in [256, 9, 1_000] {
+            object.bytes = bytes;
+            sorter.push(order.key(&object), bytes.to_string()).unwrap();
+        }
+        let sorted = Vec::from_iter(sorter.finish().map(Result::unwrap));
+        assert_eq!(sorted, ["1000", "256", "9"]);
     }
 }

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use archive::reader::Query;
 use archive_access::patients::{Count, Patients, Unread};
 use archive_access::reading::Reading;
+use archive_access::selection::Selection;
 use clap::Args;
 use collector_api::event::EventKind;
 use collector_api::v1;
@@ -19,7 +21,8 @@ use serde::Serialize;
 
 use super::merged::{Merged, PartialArgument};
 use super::reason::parse_reason;
-use super::selection::period;
+use super::search::report_progress;
+use super::selection::{period, warn_of_payloads};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
@@ -79,11 +82,13 @@ pub(super) async fn run(
         Purpose::Show
     };
     let reading = Reading::new(&client, purpose, &arguments.reason);
-    let mut patients =
-        Patients::read(&merged.archives, &client, reading, &devices, period.range()).await?;
-    patients.add_unopened(merged.unopened);
+    let mut query = Query::default();
+    query.period = Some(period.range());
+    let selection = Selection::new(&merged.archives, query)?.of_devices(&devices);
+    let mut patients = Patients::read(&client, &selection, reading, report_progress).await?;
+    patients.add_unread(Unread::Archive, merged.unopened);
     match Box::pin(in_plain_text(&client, &devices, period.range())).await {
-        Ok(devices) => patients.add_plaintext(devices),
+        Ok(devices) => patients.add_unread(Unread::Plaintext, devices),
         Err(error) => print_note(format_args!(
             "warning: plain text is not archived, and Ward cannot see if any was sent: {error}"
         )),
@@ -100,10 +105,11 @@ pub(super) async fn run(
     }
     let period = merged.suffix() + &period.suffix();
     print(global.format(), &PatientsView { count, period })?;
+    warn_of_payloads(&count.shortfall.without_payloads);
     if count.is_complete {
         return Ok(());
     }
-    Err(match patients.first_error {
+    Err(match patients.count.shortfall.first_error {
         Some(error) => Failure::from(error).of(INCOMPLETE),
         None => Failure::new(Reason::CHECK_FAILED, INCOMPLETE).and("there may be more patients"),
     })
@@ -165,12 +171,7 @@ impl Output for PatientsView<'_> {
                 text += &format!("{what}: {}\n", grouped(number));
             }
         }
-        for (cause, number) in &count.unread {
-            if *cause == Unread::UnanchoredCore {
-                text += "perhaps ";
-            }
-            text += &format!("not read: {}: {}\n", cause.description(), grouped(*number));
-        }
+        text.extend(count.shortfall.lines().map(|line| line + "\n"));
         text
     }
 }

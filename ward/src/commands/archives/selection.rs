@@ -1,6 +1,7 @@
 //! The options that select objects, and warnings about a selection.
 
 use archive::reader::{Direction, Query};
+use archive_access::selection::absent::WithoutPayloads;
 use archive_access::selection::kinds::KindFilter;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
@@ -87,6 +88,13 @@ pub(super) fn period(from: Option<&TypedTime>, to: Option<&TypedTime>) -> Result
         ));
     }
     Ok(period)
+}
+
+/// Names the devices that archive no payloads.
+pub(super) fn warn_of_payloads(devices: &WithoutPayloads) {
+    for sentence in devices.sentences() {
+        print_note(format_args!("warning: {sentence}"));
+    }
 }
 
 /// Warns of the objects whose kind `--message` could not decide.

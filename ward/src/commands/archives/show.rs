@@ -2,7 +2,7 @@
 
 use archive_access::reading::{Decryptor, Reading};
 use archive_access::render;
-use archive_access::selection::handshakes::mqtt_versions;
+use archive_access::selection::handshakes::MqttVersions;
 use common::archive_read::Purpose;
 use serde::Serialize;
 
@@ -18,20 +18,20 @@ use crate::output::{Format, json_lines, text_lines};
 pub(super) async fn run(global: &GlobalOptions, arguments: &GetArguments) -> Result<(), Failure> {
     let (archive, located) = locate(global, arguments.object)?;
     let client = client(global)?;
-    let reading = Reading::new(&client, Purpose::Show, arguments.reason.text()).of([&located]);
-    let (bytes, opened) = Decryptor::new(&archive, &reading).decrypt(&located).await;
+    let reading = Reading::new(&client, Purpose::Show, arguments.reason.text()).of(&located);
+    let archives = [archive];
+    let chunk = [(0, located.clone())];
+    let (bytes, opened) = Decryptor::new(&archives, &reading).decrypt(&chunk[0]).await;
     let opened = opened.map_err(Failure::from);
     let object = match &opened {
         Ok(object) => object,
         Err(failure) if bytes.is_empty() => return Err(failure.clone()),
         Err(_) => &located,
     };
-    let versions = mqtt_versions(&archive, Some(&object.device), std::slice::from_ref(object))?;
-    let lines = render::lines(
-        &object.protocol,
-        &bytes,
-        versions.get(&object.flow).copied(),
-    );
+
+    let mut versions = MqttVersions::default();
+    versions.load(&archives, &chunk)?;
+    let lines = render::lines(&object.protocol, &bytes, versions.of(object.flow));
     match global.format() {
         Format::Text => text_lines(&render::heading(object, bytes.len()), lines.map(Ok))?,
         Format::Json => json_lines([Ok(ShownView {

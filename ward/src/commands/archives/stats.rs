@@ -1,7 +1,8 @@
 //! `ward archive stats`: what there is of which device, what was deleted, what is held. Needs no
 //! KMS.
 
-use archive::reader::{Counts, Stats};
+use archive::reader::{Counts, Query, Stats};
+use archive_access::selection::absent::WithoutPayloads;
 use common::text::counted;
 use common::time::rfc3339_or_unknown;
 use serde::Serialize;
@@ -9,6 +10,7 @@ use serde::Serialize;
 use super::each;
 use super::hold::HoldView;
 use super::open::archive;
+use super::selection::warn_of_payloads;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::Output;
@@ -22,7 +24,11 @@ pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     let holds = archive.holds()?;
     let holds = holds.into_values().map(HoldView::from).collect();
     let (stats, damage) = archive.stats_and_damage()?;
-    each::print(global, &StatsView::new(stats, holds))?;
+    let without_payloads = WithoutPayloads::read(&[archive], &Query::default())?;
+
+    let view = StatsView::new(stats, holds, without_payloads);
+    each::print(global, &view)?;
+    warn_of_payloads(&view.without_payloads);
     damage.map_or(Ok(()), |error| Err(error.into()))
 }
 
@@ -39,6 +45,7 @@ struct StatsView {
     /// What was deleted since it had expired.
     deleted: CountsView,
     holds: Vec<HoldView>,
+    without_payloads: WithoutPayloads,
 }
 
 #[derive(Serialize)]
@@ -60,7 +67,7 @@ struct CountsView {
 }
 
 impl StatsView {
-    fn new(stats: Stats, holds: Vec<HoldView>) -> Self {
+    fn new(stats: Stats, holds: Vec<HoldView>, without_payloads: WithoutPayloads) -> Self {
         let Counts {
             segments,
             objects,
@@ -90,6 +97,7 @@ impl StatsView {
                 up_to: stats.deleted.to_ms.map(rfc3339_or_unknown),
             },
             holds,
+            without_payloads,
         }
     }
 }

@@ -1,9 +1,10 @@
 //! `ward archive verify`: checks that the archive is whole and that every object in it opens.
 
 use archive::reader::{
-    Archive, Filter, SignatureReport, StructureReport, VerifyFailure, VerifyReport,
+    Archive, Filter, Query, SignatureReport, StructureReport, VerifyFailure, VerifyReport,
 };
 use archive_access::reading::Reading;
+use archive_access::selection::absent::WithoutPayloads;
 use common::archive_read::Purpose;
 use common::status::Status;
 use common::time::rfc3339_or_unknown;
@@ -17,6 +18,7 @@ use super::each;
 use super::ledger::LedgerView;
 use super::lost::LostObjects;
 use super::open::archive;
+use super::selection::warn_of_payloads;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
@@ -34,13 +36,14 @@ pub(crate) async fn run(
     let decrypts = decrypts(&client, arguments).await;
     let (structure, report) = if decrypts {
         // What cannot be listed is in the report.
-        let objects = archive.list(Filter::default())?.flatten();
+        let objects = archive.tally(&Query::default())?;
         let reading = Reading::new(&client, Purpose::Verify, arguments.reason.text()).of(objects);
         Box::pin(archive.verify_all(&reading, |it, why| lost.add(it, why))).await?
     } else {
         (archive.verify_structure()?, VerifyReport::default())
     };
     let mut found = ReportView::new(&structure, &report);
+    found.separate_omissions(&archive)?;
     found.unclosed_segments = archive.unclosed_segments()?.len() as u64;
     found.lost = lost;
     found.decrypted = decrypts;
@@ -63,6 +66,7 @@ pub(crate) async fn run(
     let status = found.status(&archive, &faults)?;
     found.intact = status.is_good();
     each::print(global, &found)?;
+    warn_of_payloads(&found.without_payloads);
     if let (Some(client), Some(gateway)) = (reachable, &arguments.gateway) {
         warn_of_spool(client, gateway).await;
     }
@@ -160,11 +164,13 @@ pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
     let structure = archive.verify_structure()?;
     let mut found = ReportView::new(&structure, &VerifyReport::default());
     found.compare_ledger(LedgerView::alone(&archive)?);
+    found.separate_omissions(&archive)?;
     found.unclosed_segments = archive.unclosed_segments()?.len() as u64;
     found.checked_until = EndView::of(&archive, begun_ms)?;
     found.truncated = structure.truncated;
     found.finished = false;
     each::print(global, &found)?;
+    warn_of_payloads(&found.without_payloads);
     if found.is_damaged() {
         return Err(damage(&found));
     }
@@ -207,6 +213,7 @@ struct ReportView {
     truncated: u64,
     open: u64,
     gaps: u64,
+    without_payloads: WithoutPayloads,
     failed: u64,
     /// Those of them whose key version a restore has lost, which is no damage.
     lost: LostObjects,
@@ -237,18 +244,18 @@ struct EndView {
     segment: String,
     bytes: u64,
     time: String,
-    /// Whether more was archived since, which is not checked.
+    /// Whether more was archived since in any series, which is not checked.
     has_grown: bool,
 }
 
 impl EndView {
     fn of(snapshot: &Archive, begun_ms: u64) -> Result<Option<Self>, Failure> {
-        let now = snapshot.snapshot()?.snapshot_end();
+        let now = snapshot.snapshot()?.snapshot_ends();
         Ok(snapshot.snapshot_end().map(|(sequence, bytes)| Self {
             segment: segment_name(sequence),
             bytes,
             time: rfc3339_or_unknown(begun_ms),
-            has_grown: now > Some((sequence, bytes)),
+            has_grown: now != snapshot.snapshot_ends(),
         }))
     }
 }
@@ -319,6 +326,7 @@ impl ReportView {
             truncated: report.truncated,
             open: structure.open,
             gaps: structure.gaps,
+            without_payloads: WithoutPayloads::default(),
             failed: report.failed,
             lost: LostObjects::default(),
             withheld: report.withheld,
@@ -335,6 +343,16 @@ impl ReportView {
         }
     }
 
+    /// Payloads that a device does not archive are not missing.
+    fn separate_omissions(&mut self, archive: &Archive) -> Result<(), Failure> {
+        if self.gaps > 0 {
+            let archives = std::slice::from_ref(archive);
+            self.without_payloads = WithoutPayloads::read(archives, &Query::default())?;
+            self.gaps = self.gaps.saturating_sub(self.without_payloads.entries());
+        }
+        Ok(())
+    }
+
     fn compare_ledger(&mut self, ledger: Option<LedgerView>) {
         self.finished &= ledger.as_ref().is_none_or(|it| it.not_compared.is_none());
         self.ledger = ledger;
@@ -346,7 +364,7 @@ impl ReportView {
             return Ok(Status::bad(fault.sentence(), ""));
         }
         if self.ledger.is_some()
-            || self.gaps > 0
+            || self.gaps + self.without_payloads.entries() > 0
             || archive.list(Filter::default())?.next().is_some()
         {
             return Ok(Status::observed_now("its content passed the checks"));

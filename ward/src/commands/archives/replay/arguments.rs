@@ -11,6 +11,7 @@ use protocols::protocol::Protocol;
 
 use crate::commands::archives::merged::PartialArgument;
 use crate::commands::archives::reason::ReasonArgument;
+use crate::commands::archives::search::SearchArgument;
 use crate::commands::archives::selection::protocol_parser;
 use crate::route::DeviceName;
 use crate::time::TypedTime;
@@ -37,6 +38,8 @@ pub(crate) struct ReplayArguments {
     #[arg(long, ignore_case = true)]
     #[arg(value_parser = protocol_parser(&[Protocol::Hl7, Protocol::Dicom]))]
     pub(super) protocol: Option<Protocol>,
+    #[command(flatten)]
+    pub(super) search: SearchArgument,
     /// Also send orders (ORM, RDE …), batches and unknown kinds. A second order can harm a patient.
     #[arg(long)]
     pub(super) include_orders: bool,

@@ -9,17 +9,19 @@ use std::ops::Range;
 use std::time::Duration;
 
 use archive::reader::Archive;
-use archive_access::reading::{Decryptor, Reading};
+use archive_access::reading::Reading;
 use archive_access::replay::{Omission, Options, Part, Plan, Receiver, Sender, Summary};
 use archive_access::selection::Selection;
 use common::archive_read::Purpose;
 use common::text::counted;
+use kms_client::Client;
 
 use self::arguments::ReplayArguments;
 use self::summary::PlanView;
 use super::known_devices;
 use super::merged::Merged;
-use super::selection::{period, warn_of_unknown_kinds};
+use super::search;
+use super::selection::{period, warn_of_payloads, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::confirm::is_at_terminal;
@@ -40,7 +42,8 @@ pub(super) async fn run(
         timeout: Duration::from_secs(arguments.timeout),
     };
     let period = period(Some(&arguments.from), arguments.until.as_ref())?.range();
-    let plan = plan(&merged.archives, period.clone(), arguments)?;
+    let selection = select(global, arguments, &merged.archives, period.clone()).await?;
+    let plan = plan(&merged.archives, selection, arguments)?;
     merged.warn_of_unread(global, period.start).await;
     let view = PlanView {
         device: arguments.device.as_str(),
@@ -53,7 +56,7 @@ pub(super) async fn run(
     }
     let client = client(global)?;
     print_note(view.text().trim_end());
-    if plan.objects.is_empty() {
+    if plan.summary.messages == 0 {
         check_sizes(&plan.summary).map_err(|failure| failure.of("nothing was sent"))?;
         let sentence = "nothing was sent: check device, period and kinds with `ward archive list`";
         return match arguments.after {
@@ -65,13 +68,23 @@ pub(super) async fn run(
     if !arguments.yes {
         confirm()?;
     }
-    let reading = Reading::new(&client, Purpose::Replay, arguments.reason.text());
-    let reading = reading.sent_to(arguments.to.to_string(), arguments.plaintext);
-    let reading = reading.of(&plan.objects);
-    let decryptor = Decryptor::of_several(&merged.archives, &plan.origins, &reading);
-    let sender = Sender::new(&plan, &receiver, decryptor);
-    progress::send_all(global.format(), arguments, &plan.objects, sender).await?;
+
+    let reading = reading(&client, arguments).of(plan.selection.tallies()?);
+    let sender = Sender::new(&plan, &receiver, &reading)?;
+    let total = plan.summary.messages as usize;
+    Box::pin(progress::send_all(
+        global.format(),
+        arguments,
+        total,
+        sender,
+    ))
+    .await?;
     check_sizes(&plan.summary)
+}
+
+fn reading<'a>(client: &'a Client, arguments: &ReplayArguments) -> Reading<'a> {
+    let reading = Reading::new(client, Purpose::Replay, arguments.reason.text());
+    reading.sent_to(arguments.to.to_string(), arguments.plaintext)
 }
 
 /// Fails if a message was left out only because of its size: the receiver still lacks it.
@@ -84,20 +97,36 @@ fn check_sizes(summary: &Summary) -> Result<(), Failure> {
     Err(Failure::new(Reason::CHECK_FAILED, sentence))
 }
 
-fn plan(
+async fn select(
+    global: &GlobalOptions,
+    arguments: &ReplayArguments,
     archives: &[Archive],
     period_ms: Range<u64>,
-    arguments: &ReplayArguments,
-) -> Result<Plan, Failure> {
-    let device = arguments.device.as_str();
-    let mut query = Plan::query(device, period_ms);
+) -> Result<Selection, Failure> {
+    let mut query = Plan::query(arguments.device.as_str(), period_ms);
     query.protocol = arguments.protocol.map(|it| it.as_str().to_owned());
     query.messages.clone_from(&arguments.message);
-    let selection = Selection::read(archives, &query)?;
-    warn_of_unknown_kinds(&selection.kinds);
-    if selection.objects.is_empty() && selection.damage.is_empty() {
-        known_devices::check(archives, device);
+    let mut selection = Selection::new(archives, query)?;
+    warn_of_unknown_kinds(&selection.kinds()?);
+
+    if let Some(search) = arguments.search.parse(&arguments.reason)? {
+        let client = client(global)?;
+        let searched = search::restrict(&mut selection, &search, reading(&client, arguments)).await;
+        let opened = searched.and_then(|searched| search::require_opened(&searched));
+        opened.map_err(|failure| failure.of("nothing was sent"))?;
+        print_note(
+            "The selected messages were decrypted to find the patient. The audit log has that as \
+             a replay, also if nothing is sent.",
+        );
     }
+    Ok(selection)
+}
+
+fn plan(
+    archives: &[Archive],
+    selection: Selection,
+    arguments: &ReplayArguments,
+) -> Result<Plan, Failure> {
     let options = Options {
         part: match (arguments.after, arguments.start_at, arguments.only) {
             (Some(id), _, _) => Part::After(id),
@@ -111,7 +140,13 @@ fn plan(
         called_ae: arguments.called_ae.clone(),
         calling_ae: arguments.calling_ae.clone(),
     };
-    Ok(Plan::new(archives, selection, options)?)
+    let plan = Plan::new(selection, options)?;
+
+    warn_of_payloads(&plan.summary.without_payloads);
+    if plan.summary.messages == 0 {
+        known_devices::check(archives, arguments.device.as_str());
+    }
+    Ok(plan)
 }
 
 fn confirm() -> Result<(), Failure> {

@@ -6,11 +6,12 @@ use std::io::IsTerminal;
 use std::pin::pin;
 use std::time::Duration;
 
-use archive::reader::ObjectInfo;
-use archive_access::replay::{Outcome, ReplayError, SendError, Sender};
-use archive_access::selection::{label, time_ms};
+use archive_access::replay::{Outcome, Planned, ReplayError, SendError, Sender};
+use archive_access::selection::label;
+use common::error::Error;
 use common::status::Status;
 use common::text::counted;
+use envelope::id::ObjectId;
 use serde::Serialize;
 use sys::terminal::visible_value;
 use tokio::time::{sleep, timeout};
@@ -24,15 +25,17 @@ use crate::time::local;
 pub(super) async fn send_all(
     format: Format,
     arguments: &ReplayArguments,
-    objects: &[ObjectInfo],
-    sender: Sender<'_, '_>,
+    total: usize,
+    sender: Sender<'_>,
 ) -> Result<(), Failure> {
     let mut replay = Replay {
         interval: arguments.interval,
         sender,
         log: AnswerLog {
             format,
-            objects,
+            total,
+            current: None,
+            last: None,
             expects_answers: !arguments.no_answers,
             done: 0,
             sent: 0,
@@ -49,10 +52,10 @@ pub(super) async fn send_all(
     replay.log.conclude(stopped)
 }
 
-struct Replay<'a, 'b, 'c> {
+struct Replay<'a> {
     interval: Duration,
-    sender: Sender<'a, 'b>,
-    log: AnswerLog<'c>,
+    sender: Sender<'a>,
+    log: AnswerLog,
 }
 
 /// Why a replay has stopped at an object.
@@ -63,14 +66,21 @@ enum Stop {
     Unconfirmed(Failure),
 }
 
-impl Replay<'_, '_, '_> {
+impl Replay<'_> {
     /// Ends at the last object, at an error answer, or with the error of the next object.
     async fn run(&mut self) -> Result<(), Stop> {
         let mut interrupted = pin!(sys::shutdown::requested(false));
         let signal = || Failure::new(Reason::INTERRUPTED, "stopped by a signal");
         let mut due = sys::clock::monotonic();
         let mut progress_due = due + PROGRESS_INTERVAL;
-        for at in 0..self.log.objects.len() {
+        let mut was_interrupted = false;
+        let unlisted = |error: Error| Stop::NotSent(error.into());
+
+        while let Some(planned) = self.sender.next_object().map_err(unlisted)? {
+            self.log.current = Some(planned.object().object_id);
+            if was_interrupted {
+                return Err(Stop::NotSent(signal()));
+            }
             tokio::select! {
                 biased;
                 _ = &mut interrupted => return Err(Stop::NotSent(signal())),
@@ -79,7 +89,7 @@ impl Replay<'_, '_, '_> {
             let prepared = tokio::select! {
                 biased;
                 _ = &mut interrupted => Err(signal()),
-                prepared = self.sender.prepare(at) => prepared.map_err(Failure::from),
+                prepared = self.sender.prepare(&planned) => prepared.map_err(Failure::from),
             };
             let bytes = prepared.map_err(Stop::NotSent)?;
             self.note_late_answers();
@@ -92,11 +102,11 @@ impl Replay<'_, '_, '_> {
             let now = sys::clock::monotonic();
             due = now + self.interval;
             if now >= progress_due && !std::io::stdout().is_terminal() {
-                print_note(format_args!("{at} of {} done", self.log.objects.len()));
+                print_note(format_args!("{} of {} done", self.log.done, self.log.total));
                 progress_due = now + PROGRESS_INTERVAL;
             }
             let (outcome, is_interrupted) = {
-                let mut exchange = pin!(self.sender.send(at, &bytes));
+                let mut exchange = pin!(self.sender.send(&planned, &bytes));
                 tokio::select! {
                     outcome = &mut exchange => (Ok(outcome), false),
                     // With its answer it is certain where to continue.
@@ -105,18 +115,12 @@ impl Replay<'_, '_, '_> {
             };
             self.note_late_answers();
             let outcome = outcome.map_err(|_| Stop::Unconfirmed(signal()))??;
-            self.log.done += 1;
-            self.log.sent += u64::from(!matches!(outcome, Outcome::LeftOut(_)));
-            self.log.unanswered +=
-                u64::from(matches!(outcome, Outcome::Unanswered | Outcome::Reset));
-            self.log.unsendable += u64::from(outcome.is_unsendable());
-            self.log.note(at, outcome);
-            if self.log.failed.is_some() || self.log.done == self.log.objects.len() {
+            self.log.count(&outcome);
+            self.log.note(&planned, outcome);
+            if self.log.failed.is_some() {
                 break;
             }
-            if is_interrupted {
-                return Err(Stop::NotSent(signal()));
-            }
+            was_interrupted = is_interrupted;
         }
         Ok(())
     }
@@ -146,8 +150,8 @@ impl Replay<'_, '_, '_> {
     }
 
     fn note_late_answers(&mut self) {
-        for (at, outcome) in self.sender.late_answers() {
-            self.log.note(at, outcome);
+        for (planned, outcome) in self.sender.late_answers() {
+            self.log.note(&planned, outcome);
         }
     }
 }
@@ -173,10 +177,14 @@ impl From<ReplayError> for Failure {
 }
 
 /// Writes a line for each answer, and counts.
-struct AnswerLog<'a> {
+struct AnswerLog {
     format: Format,
     expects_answers: bool,
-    objects: &'a [ObjectInfo],
+    /// The objects of the plan.
+    total: usize,
+    /// The object whose turn it is, once it is listed, and the one before it.
+    current: Option<ObjectId>,
+    last: Option<ObjectId>,
     /// Objects that were answered or left out.
     done: usize,
     sent: u64,
@@ -184,28 +192,39 @@ struct AnswerLog<'a> {
     unanswered: u64,
     /// Objects that the plan has promised, and that could not be sent.
     unsendable: u64,
-    /// The index of the first object that was refused or is unconfirmed, and a sentence about it.
-    failed: Option<(usize, String)>,
+    /// The first object that was refused or is unconfirmed, and a sentence about it.
+    failed: Option<(ObjectId, String)>,
     /// The indexes of all such objects: late answers can refuse several.
     all_failed: BTreeSet<usize>,
     /// Why an answer could not be noted; nothing more is sent then.
     fault: Option<Failure>,
 }
 
-impl AnswerLog<'_> {
-    fn note(&mut self, at: usize, outcome: Outcome) {
-        let id = self.objects[at].object_id;
+impl AnswerLog {
+    /// Ends the turn of the current object.
+    fn count(&mut self, outcome: &Outcome) {
+        self.last = self.current.take();
+        self.done += 1;
+        self.sent += u64::from(!matches!(outcome, Outcome::LeftOut(_)));
+        self.unanswered += u64::from(matches!(outcome, Outcome::Unanswered | Outcome::Reset));
+        self.unsendable += u64::from(outcome.is_unsendable());
+    }
+
+    fn note(&mut self, planned: &Planned, outcome: Outcome) {
+        let at = planned.index;
+        let object = planned.object();
+        let id = object.object_id;
         let (outcome, answer) = match outcome {
             Outcome::Accepted(answer) => ("accepted", answer),
             Outcome::Refused(answer) => {
                 let sentence = format!("the receiver answered {answer} to object {id}");
-                self.failed.get_or_insert((at, sentence));
+                self.failed.get_or_insert((id, sentence));
                 self.all_failed.insert(at);
                 ("refused", answer)
             }
             Outcome::Unconfirmed(why) => {
                 let sentence = format!("check whether the receiver has object {id}: {why}");
-                self.failed.get_or_insert((at, sentence));
+                self.failed.get_or_insert((id, sentence));
                 self.all_failed.insert(at);
                 ("unconfirmed", why)
             }
@@ -217,10 +236,9 @@ impl AnswerLog<'_> {
             }
             Outcome::LeftOut(omission) => ("left out", omission.why().to_owned()),
         };
-        let object = &self.objects[at];
         let view = AnswerView {
             number: at + 1,
-            total: self.objects.len(),
+            total: self.total,
             object_id: object.object_id.to_string(),
             time: &object.time,
             message: label(object, "message"),
@@ -229,7 +247,7 @@ impl AnswerLog<'_> {
         };
         let line = match self.format {
             Format::Json => json(&view),
-            Format::Text => Ok(view.line(time_ms(object))),
+            Format::Text => Ok(view.line(object.time_ms())),
         };
         match line.and_then(|line| line_at_once(&line)) {
             Ok(true) => {}
@@ -242,8 +260,7 @@ impl AnswerLog<'_> {
     }
 
     fn conclude(self, stopped: Result<(), Stop>) -> Result<(), Failure> {
-        let id = |at: usize| self.objects[at].object_id;
-        let total = counted(self.objects.len() as u64, "message");
+        let total = counted(self.total as u64, "message");
         let mut count = format!("{} of {total} sent", self.sent);
         if matches!(stopped, Err(Stop::Unconfirmed(_))) {
             count += ", and one more without an answer";
@@ -254,57 +271,64 @@ impl AnswerLog<'_> {
                 self.all_failed.len()
             );
         }
-        let refusal = self.failed.as_ref().map(|(at, sentence)| {
-            format!(
-                "{sentence}; --only {} sends that whole object again",
-                id(*at)
-            )
-        });
-        let (failure, remedy) = match (stopped, &refusal) {
-            (Ok(()), None) => {
-                let nothing = format!("{count}: each was left out, and its line has the cause");
-                let status = Status::checked(self.sent, None, nothing);
-                Failure::unless_good(Reason::CHECK_FAILED, &status)?;
-                if self.unanswered > 0 {
-                    count += &format!(", {} not acknowledged", self.unanswered);
-                }
-                if self.unsendable > 0 {
-                    count += &format!(", {} could not be sent (see their lines)", self.unsendable);
-                    let failure = Failure::new(Reason::CHECK_FAILED, &count);
-                    return Err(self.fault.map_or(failure, |fault| fault.of(count)));
-                }
-                match self.done as u64 - self.sent {
-                    0 => print_note(count),
-                    omitted => print_note(format_args!("{count}, {omitted} left out")),
-                }
-                return self.fault.map_or(Ok(()), Err);
+        let refusal = self
+            .failed
+            .as_ref()
+            .map(|(id, sentence)| format!("{sentence}; --only {id} sends that whole object again"));
+
+        let remedy = self.remedy(&stopped);
+        let failure = match (stopped, refusal) {
+            (Ok(()), None) => return self.conclude_finished(count),
+            (Ok(()), Some(refusal)) => Failure::new(Reason::CHECK_FAILED, refusal),
+            (Err(Stop::NotSent(failure) | Stop::Unconfirmed(failure)), refusal) => {
+                refusal.into_iter().fold(failure, Failure::and)
             }
-            (Ok(()), Some(refusal)) => {
-                let last = id(self.done - 1);
-                let mut remedy = format!("repeat the command with --after {last}");
-                if self.failed.is_some_and(|(at, _)| at + 1 == self.done) {
-                    remedy += &format!(", or with --start-at {last} to begin with that one");
-                }
-                (Failure::new(Reason::CHECK_FAILED, refusal), remedy)
-            }
-            (Err(Stop::NotSent(failure)), _) if self.done == 0 => {
-                return Err(failure.of("nothing was sent"));
-            }
-            (Err(Stop::NotSent(failure)), _) => {
-                let remedy = format!("repeat the command with --start-at {}", id(self.done));
-                (refusal.into_iter().fold(failure, Failure::and), remedy)
-            }
-            (Err(Stop::Unconfirmed(failure)), _) => {
-                let next = id(self.done);
-                let remedy = format!(
-                    "check whether the receiver has object {next}, and repeat the command with \
-                     --after {next} if so, else with --start-at {next}"
-                );
-                (refusal.into_iter().fold(failure, Failure::and), remedy)
-            }
+        };
+        let Some(remedy) = remedy else {
+            return Err(failure.of("nothing was sent"));
         };
         let remedy = format!("to continue without sending anything twice, {remedy}");
         Err(failure.of(count).and(remedy))
+    }
+
+    /// Each object had its turn, and none was refused.
+    fn conclude_finished(self, mut count: String) -> Result<(), Failure> {
+        let nothing = format!("{count}: each was left out, and its line has the cause");
+        let status = Status::checked(self.sent, None, nothing);
+        Failure::unless_good(Reason::CHECK_FAILED, &status)?;
+        if self.unanswered > 0 {
+            count += &format!(", {} not acknowledged", self.unanswered);
+        }
+        if self.unsendable > 0 {
+            count += &format!(", {} could not be sent (see their lines)", self.unsendable);
+            let failure = Failure::new(Reason::CHECK_FAILED, &count);
+            return Err(self.fault.map_or(failure, |fault| fault.of(count)));
+        }
+        match self.done as u64 - self.sent {
+            0 => print_note(count),
+            omitted => print_note(format_args!("{count}, {omitted} left out")),
+        }
+        self.fault.map_or(Ok(()), Err)
+    }
+
+    /// How a replay that has stopped is continued; `None` if nothing was sent.
+    fn remedy(&self, stopped: &Result<(), Stop>) -> Option<String> {
+        if let (Err(Stop::Unconfirmed(_)), Some(next)) = (stopped, self.current) {
+            return Some(format!(
+                "check whether the receiver has object {next}, and repeat the command with \
+                 --after {next} if so, else with --start-at {next}"
+            ));
+        }
+        let last = self.last?;
+        if let (Err(_), Some(next)) = (stopped, self.current) {
+            return Some(format!("repeat the command with --start-at {next}"));
+        }
+
+        let mut remedy = format!("repeat the command with --after {last}");
+        if self.failed.as_ref().is_some_and(|(id, _)| *id == last) {
+            remedy += &format!(", or with --start-at {last} to begin with that one");
+        }
+        Some(remedy)
     }
 }
 

@@ -1,0 +1,106 @@
+//! Decrypts the objects of a selection one after the other, and finds their messages.
+
+use std::pin::Pin;
+
+use archive::reader::ObjectInfo;
+use common::error::Error;
+use envelope::secret::SecretVec;
+
+use super::OBJECT_BYTES_MAX;
+use super::extract::{self, Content, Message};
+use super::prefilter::Prefilter;
+use super::unread::{Shortfall, Unread};
+use crate::reading::{Decryptor, Reading};
+use crate::selection::{Selection, is_damage};
+use crate::several::Listed;
+
+/// Is called now and then with the numbers of the objects that were read, and of all.
+pub type Progress = fn(u64, u64);
+
+type Visit<'a> = &'a mut dyn FnMut(&Listed, Vec<Message>) -> Result<(), Error>;
+
+pub(super) struct Scan<'a> {
+    pub(super) selection: &'a Selection,
+    pub(super) prefilter: Option<Prefilter>,
+    pub(super) progress: Progress,
+    /// Is called for each object that has messages.
+    pub(super) visit: Visit<'a>,
+}
+
+impl<'a> Scan<'a> {
+    /// Fails if the KMS or a store does not answer. Refusals and damage are counted instead.
+    ///
+    /// The future is boxed here, so that it has this crate's optimisation level and not the tool's.
+    #[inline(never)]
+    pub(super) fn run(
+        self,
+        reading: Reading<'a>,
+    ) -> Pin<Box<dyn Future<Output = Result<Shortfall, Error>> + 'a>> {
+        Box::pin(self.read_all(reading))
+    }
+
+    async fn read_all(mut self, reading: Reading<'a>) -> Result<Shortfall, Error> {
+        let selection = self.selection;
+        let tallies = selection.tallies()?;
+        let total = tallies.total();
+        let reading = reading.of(tallies);
+        let mut decryptor = Decryptor::new(selection.archives(), &reading);
+
+        let mut shortfall = Shortfall::default();
+        let mut bytes = SecretVec::new();
+        let mut done = 0;
+        let mut chunks = selection.chunks()?;
+        while let Some(mut chunk) = chunks.next_chunk()? {
+            let selected = chunk.len() as u64;
+            chunk.retain(|(_, object)| extract::reader_of(&object.protocol).is_some());
+            shortfall.add(Unread::OtherProtocol, selected - chunk.len() as u64);
+
+            decryptor.prefetch(&chunk).await?;
+            for listed in chunk {
+                let opened = decryptor.decrypt_beginning(&listed, &mut bytes, OBJECT_BYTES_MAX);
+                let opened = opened.await;
+                self.read_object(&mut shortfall, &listed, bytes.expose(), opened)?;
+            }
+            done += selected;
+            (self.progress)(done, total);
+        }
+
+        shortfall.add_absent(selection, chunks.damage)?;
+        Ok(shortfall)
+    }
+
+    fn read_object(
+        &mut self,
+        shortfall: &mut Shortfall,
+        listed: &Listed,
+        bytes: &[u8],
+        opened: Result<ObjectInfo, Error>,
+    ) -> Result<(), Error> {
+        let (_, object) = listed;
+        let content = self.content(object, bytes);
+        match opened {
+            Ok(opened) if opened.complete && content.is_whole => {}
+            Err(error) if !(object.truncated && is_damage(&error)) => shortfall.add_error(error)?,
+            Ok(_) | Err(_) => shortfall.add(Unread::Incomplete, 1),
+        }
+
+        if content.messages.is_empty() {
+            return Ok(());
+        }
+        (self.visit)(listed, content.messages)
+    }
+
+    fn content(&self, object: &ObjectInfo, bytes: &[u8]) -> Content {
+        let is_clipped = object.bytes > bytes.len() as u64;
+        let prefilter = self.prefilter.as_ref().filter(|_| object.protocol == "hl7");
+        if prefilter.is_some_and(|it| it.excludes(bytes)) {
+            return Content {
+                messages: Vec::new(),
+                is_whole: !is_clipped,
+            };
+        }
+
+        let content = extract::reader_of(&object.protocol).map(|read| read(bytes, is_clipped));
+        content.unwrap_or_default()
+    }
+}
