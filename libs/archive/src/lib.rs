@@ -21,6 +21,9 @@
 //! * Moving data keys to newer key versions: `maintenance/rewrap/`
 //! * What the cluster knows of an archive: `maintenance/anchor/`
 //! * Which segments a query skips: `reader/query.rs`
+//! * Which series an archive has: `reader/series.rs`; their order in a list: `reader/merge.rs`
+//! * Which run a record belongs to: `reader/runs.rs`; opening it: `reader/object_reader.rs`
+//! * A reader's requests for data keys: `reader/key_cache.rs`
 
 pub mod kms;
 #[cfg(feature = "writer")]

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use common::error::Result;
 use envelope::FormatError;
 use envelope::id::ObjectId;
-use envelope::segment::{Deletion, SUMMARY_BYTES_MAX, segment_name};
+use envelope::segment::{Deletion, SUMMARY_BYTES_MAX, Series, segment_name};
 
 use super::file::SequentialReader;
 use super::location::{ArchiveLocation, unreadable};
@@ -157,8 +157,14 @@ impl Deleted {
         self.sequences.contains(&sequence)
     }
 
-    pub(super) fn count(&self) -> u64 {
-        self.sequences.len() as u64
+    /// The series of each deleted segment.
+    pub(super) fn series(&self) -> impl Iterator<Item = Series> {
+        self.sequences.iter().copied().map(Series::of)
+    }
+
+    /// The deleted segments of a series, oldest first.
+    pub(super) fn in_series(&self, series: Series) -> impl DoubleEndedIterator<Item = u64> {
+        self.sequences.range(series.sequences()).copied()
     }
 
     /// The first of these segments that was not deleted, and how many there are.
@@ -278,7 +284,7 @@ mod tests {
         let records = records.map(|(sequence, open)| record(sequence, open));
         std::fs::write(dir.path().join(DELETIONS), records.concat()).unwrap();
         let deleted = Deleted::read(&ArchiveLocation::in_dir(dir.path())).unwrap();
-        assert_eq!(deleted.count(), 4);
+        assert_eq!(deleted.in_series(Series::DEFAULT).count(), 4);
         let behind: Vec<_> = deleted
             .cut
             .iter()

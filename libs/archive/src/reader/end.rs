@@ -1,29 +1,32 @@
-//! Notices closed segments that are missing or cut at the end of an archive. No later segment shows
+//! Notices closed segments that are missing or cut at the end of a series. No later segment shows
 //! that, only the ledger.
 
 use common::error::{Error, Result};
 use common::reason::Reason;
 use common::text::counted;
-use envelope::segment::{LedgerEntry, LedgerEvent, segment_name};
+use envelope::segment::segment_name;
 
-use super::deletions::Deleted;
 use super::index::Index;
-use super::ledger::Ledger;
 use super::location::ArchiveLocation;
 use super::scan::survey_of;
+use super::series::SeriesListing;
 
-/// Fails if a folder ends before what its ledger has, as far as that can be read. A store is not
-/// checked: its newest segments may still be on their way.
-pub(super) fn check_end(files: &ArchiveLocation) -> Result<()> {
-    // Before the segments are listed, since both grow.
-    let Some(closed) = last_closed(files) else {
+/// Fails if a series ends before what the ledger has, as far as that can be read. In a store it
+/// only must have begun: its newest segments may still be on their way.
+pub(super) fn check_end(files: &ArchiveLocation, listing: &SeriesListing) -> Result<()> {
+    let Some(&last) = listing.segments.last() else {
+        return check_all_deleted(files, listing);
+    };
+    let (Some(closed), Some(_)) = (&listing.last_closed, files.dir()) else {
         return Ok(());
     };
-    let last = files.segments()?.pop().unwrap_or(0);
+
     if last < closed.sequence {
-        let lost = Deleted::read(files)?.lost(last + 1..closed.sequence.saturating_add(1));
+        let missing = last + 1..closed.sequence.saturating_add(1);
+        let lost = listing.require_deleted(files)?.lost(missing);
         return lost.map_or(Ok(()), |lost| Err(hole(files, lost)));
     }
+
     // An index counts only for a segment of its length.
     if last > closed.sequence || matches!(Index::of(files, last), Ok(Some(_))) {
         return Ok(());
@@ -40,6 +43,29 @@ pub(super) fn check_end(files: &ArchiveLocation) -> Result<()> {
     Ok(())
 }
 
+/// Fails unless every known segment of a series without files is recorded as deleted.
+fn check_all_deleted(files: &ArchiveLocation, listing: &SeriesListing) -> Result<()> {
+    let deleted = listing.require_deleted(files)?;
+    let last_closed = listing.last_closed.as_ref().map(|it| it.sequence);
+    let last_deleted = deleted.in_series(listing.series).next_back();
+    let Some(last) = last_closed.max(last_deleted) else {
+        return Ok(());
+    };
+    let Some((first, count)) = deleted.lost(listing.series.first()..last.saturating_add(1)) else {
+        return Ok(());
+    };
+
+    if files.dir().is_some() {
+        return Err(hole(files, (first, count)));
+    }
+    let message = format!(
+        "{} is missing with its whole series, or not uploaded yet: wait for its gateway, or \
+         restore the series from a copy",
+        files.path(&segment_name(first)).display()
+    );
+    Err(Error::new(Reason::Storage, message))
+}
+
 /// The error for `count` missing segments, from the one with the number `first` on.
 pub(super) fn hole(files: &ArchiveLocation, (first, count): (u64, u64)) -> Error {
     let (more, them) = match count {
@@ -54,10 +80,4 @@ pub(super) fn hole(files: &ArchiveLocation, (first, count): (u64, u64)) -> Error
         files.path(&segment_name(first)).display()
     );
     Error::new(Reason::Storage, message)
-}
-
-fn last_closed(files: &ArchiveLocation) -> Option<LedgerEntry> {
-    let entries = Ledger::open(files.dir()?).ok()??.map_while(Result::ok);
-    let closed = entries.filter(|it| it.event == LedgerEvent::Closed);
-    closed.max_by_key(|it| it.sequence)
 }

@@ -1,37 +1,37 @@
-//! Walks the entries of an archive from segment to segment, by the indexes where payloads are not
-//! needed.
+//! Walks the entries of one series from segment to segment, and notices those that are missing.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::io;
-use std::path::Path;
 use std::sync::Arc;
 
 use common::error::{Error, Result};
 use common::reason::Reason;
-use envelope::segment::{Entry, MerkleTree, index_name, segment_name};
+use envelope::segment::{Item, Series, segment_name};
 
 use super::deletions::Deleted;
 use super::end::{check_end, hole};
-use super::index::{Index, IndexEntries};
-use super::location::{ArchiveLocation, is_unanswered, unreadable};
+use super::item_reader::Step;
+use super::location::{ArchiveLocation, is_unanswered};
 use super::object::EntryPosition;
-use super::segment_reader::{SegmentReader, Step};
+use super::query::Query;
+use super::runs::RunFault;
+use super::segment_walk::{Depth, SegmentWalk};
+use super::series::SeriesListing;
 use super::snapshot::Snapshot;
 
 /// A walk; segments that appear after the folder was listed are not seen.
 #[derive(Debug)]
 pub(super) struct EntryIterator {
     files: ArchiveLocation,
+    series: Series,
+    depth: Depth,
     /// The segments behind the current one; `None` until they matter. Most objects end where they
     /// begin, and a walk for each of them must not list a folder of thousands of files.
     left: Option<VecDeque<u64>>,
-    segment: Option<(u64, Source)>,
+    segment: Option<SegmentWalk>,
     /// The number that the next segment must have.
     expected: u64,
-    /// Whether payloads are skipped.
-    by_index: bool,
-    /// Read once a segment is missing.
-    deleted: Option<Deleted>,
+    /// Read at the latest when a segment is missing.
+    deleted: Option<Arc<Deleted>>,
     /// Whether deleted segments were skipped since the last call that asks for it.
     passed_deleted: bool,
     /// Sequence numbers of the segments to skip.
@@ -40,71 +40,107 @@ pub(super) struct EntryIterator {
     device: Option<String>,
     /// Whether the caller waits for the end of an object: no segment is skipped then.
     follows_objects: bool,
-    /// Whether the end is still to be compared with the ledger.
-    checks_end: bool,
+    /// What the end is still to be compared with.
+    listing: Option<SeriesListing>,
     snapshot: Option<Arc<Snapshot>>,
-    /// Of the current segment so far, if a snapshot is read with payloads and without damage.
-    tree: Option<MerkleTree>,
-}
-
-/// Where the entries of a segment are read.
-#[derive(Debug)]
-enum Source {
-    Segment(SegmentReader),
-    Outline(IndexEntries),
+    /// Where the snapshot ends in this series.
+    end: Option<EntryPosition>,
+    /// Records that were skipped because their run is missing.
+    orphans: u64,
 }
 
 impl EntryIterator {
-    /// Starts at the oldest entry.
-    pub(super) fn new(files: &ArchiveLocation) -> Result<Self> {
+    /// Starts a walk at the oldest entry of each series. They end where `snapshot` does, and skip
+    /// the segments outside the period of `query`.
+    pub(super) fn of_each_series(
+        files: &ArchiveLocation,
+        snapshot: Option<&Arc<Snapshot>>,
+        depth: Depth,
+        query: &Query,
+    ) -> Result<Vec<Self>> {
+        let mut walks = Vec::new();
+        for listing in SeriesListing::all(files)? {
+            let series = listing.series;
+            let mut left = VecDeque::from(listing.segments.clone());
+            left.retain(|sequence| snapshot.is_none_or(|it| it.includes(*sequence)));
+
+            // A snapshot is compared with the whole ledger instead, but has no end in a series
+            // that was removed.
+            let checks_end = snapshot.is_none() || listing.segments.is_empty();
+            walks.push(Self {
+                left: Some(left),
+                deleted: listing.deleted.clone(),
+                outside: query.segments_outside(files, &listing.segments)?,
+                listing: checks_end.then_some(listing),
+                snapshot: snapshot.cloned(),
+                end: snapshot.and_then(|it| it.end_of(series)),
+                ..Self::before(files, series.first(), depth)
+            });
+        }
+        Ok(walks)
+    }
+
+    /// Walks one segment alone, without payloads.
+    pub(super) fn within(files: &ArchiveLocation, sequence: u64) -> Self {
+        Self {
+            left: Some(VecDeque::from([sequence])),
+            ..Self::before(files, sequence, Depth::Outline)
+        }
+    }
+
+    /// Starts at the entry that begins at `position`. Records must be ignored.
+    pub(super) fn from(files: &ArchiveLocation, position: EntryPosition) -> Result<Self> {
         Ok(Self {
-            left: Some(files.segments()?.into()),
-            ..Self::begin(files, FIRST_SEQUENCE)
+            segment: Some(SegmentWalk::at(files, position)?),
+            expected: position.sequence.saturating_add(1),
+            ..Self::before(files, position.sequence, Depth::Payloads)
         })
     }
 
-    fn begin(files: &ArchiveLocation, expected: u64) -> Self {
+    /// A second walk from the same entry on, which skips no segment. Records must be ignored.
+    pub(super) fn fork(&self) -> Self {
+        Self {
+            left: self.left.clone(),
+            segment: self.segment.as_ref().map(SegmentWalk::fork),
+            expected: self.expected,
+            deleted: self.deleted.clone(),
+            end: self.end,
+            ..Self::before(&self.files, self.series.first(), self.depth)
+        }
+    }
+
+    fn before(files: &ArchiveLocation, sequence: u64, depth: Depth) -> Self {
         Self {
             files: files.clone(),
+            series: Series::of(sequence),
+            depth,
             left: None,
             segment: None,
-            expected,
-            by_index: false,
+            expected: sequence,
             deleted: None,
             passed_deleted: false,
             outside: BTreeSet::new(),
             device: None,
             follows_objects: false,
-            checks_end: false,
+            listing: None,
             snapshot: None,
-            tree: None,
+            end: None,
+            orphans: 0,
         }
     }
 
-    /// Skips the segments `outside`, and those whose index does not name `device`.
-    pub(super) fn skipping(self, outside: BTreeSet<u64>, device: Option<String>) -> Self {
-        Self {
-            outside,
-            device,
-            ..self
-        }
+    /// Also skips the segments whose index does not name `device`, with their gaps of no device.
+    pub(super) fn only_of(self, device: Option<String>) -> Self {
+        Self { device, ..self }
     }
 
-    /// Ends where `snapshot` does. For walks that start at the oldest entry.
-    pub(super) fn until(mut self, snapshot: Option<Arc<Snapshot>>) -> Self {
-        if let (Some(left), Some(snapshot)) = (&mut self.left, &snapshot) {
-            left.retain(|sequence| *sequence <= snapshot.end.sequence);
-        }
-        Self { snapshot, ..self }
+    pub(super) fn series(&self) -> Series {
+        self.series
     }
 
-    /// Also reports what the ledger has behind the end, unless the walk is of a snapshot: that is
-    /// compared with the whole ledger.
-    pub(super) fn checking_end(self) -> Self {
-        Self {
-            checks_end: true,
-            ..self
-        }
+    /// How many records were skipped because their run is missing.
+    pub(super) fn orphans(&self) -> u64 {
+        self.orphans
     }
 
     /// Skips no segment while objects are open: they may continue in any.
@@ -112,89 +148,37 @@ impl EntryIterator {
         self.follows_objects = are_open;
     }
 
-    /// Starts at the oldest entry; fragments need not have more than their prologue.
-    pub(super) fn without_payload(files: &ArchiveLocation) -> Result<Self> {
-        Ok(Self {
-            by_index: true,
-            ..Self::new(files)?
-        })
-    }
-
-    /// Walks one segment alone.
-    pub(super) fn within(files: &ArchiveLocation, sequence: u64) -> Result<Self> {
-        let reader = files.open_segment(sequence)?;
-        Ok(Self {
-            left: Some(VecDeque::new()),
-            segment: Some((sequence, Source::Segment(reader))),
-            ..Self::begin(files, sequence + 1)
-        })
-    }
-
-    /// Starts at the entry that begins at `position`.
-    pub(super) fn from(files: &ArchiveLocation, position: EntryPosition) -> Result<Self> {
-        let mut reader = files.open_segment(position.sequence)?;
-        reader.seek(position.offset);
-        Ok(Self {
-            segment: Some((position.sequence, Source::Segment(reader))),
-            ..Self::begin(files, position.sequence + 1)
-        })
-    }
-
-    /// Goes to the next entry; `None` at the end of the archive.
+    /// Goes to the next entry; `None` at the end of the series.
     ///
     /// An error names what cannot be read; the next step continues behind it.
     pub(super) fn step(&mut self) -> Result<Option<EntryPosition>> {
         loop {
-            let Some((sequence, source)) = &mut self.segment else {
+            let Some(segment) = &mut self.segment else {
                 if !self.open_next()? {
-                    return self.finish().map(|()| None);
+                    return Ok(None);
                 }
                 continue;
             };
-            let sequence = *sequence;
-            let path = |files: &ArchiveLocation| files.path(&segment_name(sequence));
-            let end = self.snapshot.as_ref().map(|it| it.end);
-            // An index ends early only if its segment has grown: else its offsets are wrong.
-            let end = end.filter(|end| match &*source {
-                Source::Segment(_) => true,
-                Source::Outline(outline) => outline.segment_bytes() > end.offset,
-            });
-            let is_later =
-                |offset| end.is_some_and(|end| EntryPosition { sequence, offset } >= end);
-            match source.step() {
-                Ok(Step::Entry(at) | Step::Damaged(at)) if is_later(at) => self.segment = None,
-                Ok(Step::Entry(offset)) => {
-                    if let (Some(tree), Source::Segment(reader)) = (&mut self.tree, &*source) {
-                        tree.push(reader.entry_bytes());
-                    }
-                    return Ok(Some(EntryPosition { sequence, offset }));
-                }
-                Ok(Step::Damaged(at)) => {
-                    self.tree = None;
-                    return Err(damaged(&path(&self.files), at));
-                }
-                Ok(Step::End(at)) => {
-                    let length = source.file_bytes();
-                    // It may have grown before it was followed by what is listed now.
-                    if self.list()? {
-                        continue;
-                    }
+
+            let sequence = segment.sequence;
+            match segment.step() {
+                Ok(Step::Entry(at) | Step::Damaged(at))
+                    if self.end.is_some_and(|end| segment.is_after(at, end)) =>
+                {
                     self.segment = None;
-                    let path = path(&self.files);
-                    let length = length.map_err(|error| unreadable(&path, error))?;
-                    let tree = self.tree.take().filter(|_| length == at);
-                    if let (Some(tree), Some(snapshot)) = (tree, &self.snapshot) {
-                        snapshot.roots().insert(sequence, tree.root());
-                    }
-                    // Only the last one may end in a part of an entry: it is being written.
-                    let is_last = self.left.as_ref().is_none_or(VecDeque::is_empty);
-                    if (length > at && !is_last) || self.is_cut(sequence, length)? {
-                        return Err(damaged(&path, at));
+                }
+                Ok(Step::Entry(offset)) => {
+                    let position = EntryPosition { sequence, offset };
+                    match segment.accept(offset) {
+                        Ok(()) => return Ok(Some(position)),
+                        Err(fault) => self.skip_entry(position, fault)?,
                     }
                 }
+                Ok(Step::Damaged(at)) => return Err(self.files.damaged_segment(sequence, at)),
+                Ok(Step::End(at)) => self.end_segment(at)?,
                 Err(error) => {
                     self.segment = None;
-                    return Err(unreadable(&path(&self.files), error));
+                    return Err(self.files.unreadable_segment(sequence, error));
                 }
             }
         }
@@ -213,28 +197,84 @@ impl EntryIterator {
         }
     }
 
-    fn finish(&mut self) -> Result<()> {
+    /// After the last step: reports, once, what the ledger has behind the end.
+    pub(super) fn check_end(&mut self) -> Result<()> {
+        let Some(listing) = self.listing.take() else {
+            return Ok(());
+        };
+
         // If the last segment is skipped, the period has ended before it.
-        let is_needed = self.follows_objects || !self.outside.contains(&(self.expected - 1));
-        if std::mem::take(&mut self.checks_end) && self.snapshot.is_none() && is_needed {
-            check_end(&self.files)?;
+        let newest = listing.segments.last();
+        if newest.is_some_and(|sequence| self.skips(*sequence)) {
+            return Ok(());
         }
-        Ok(())
+        check_end(&self.files, &listing)
     }
 
-    /// Whether a closed segment has lost its end. Cut between two entries it looks whole; its index
-    /// has its length.
-    fn is_cut(&self, sequence: u64, length: u64) -> Result<bool> {
-        let read = || {
-            if self.files.is_stored(sequence)? {
-                Index::of(&self.files, sequence)
-            } else {
-                Ok(None)
-            }
+    /// The entry that was stepped to.
+    pub(super) fn item(&self) -> Item<'_> {
+        self.measured().0
+    }
+
+    /// The entry that was stepped to, and how many object bytes a fragment has in the segment.
+    pub(super) fn measured(&self) -> (Item<'_>, usize) {
+        let segment = self.segment.as_ref();
+        segment.expect("the last step was to an entry").measured()
+    }
+
+    /// What was deleted; read again where it may be more than before.
+    pub(super) fn deleted(&mut self, again: bool) -> Result<&Deleted> {
+        if again || self.deleted.is_none() {
+            self.deleted = Some(Arc::new(Deleted::read(&self.files)?));
+        }
+        Ok(Arc::as_ref(self.deleted.get_or_insert_default()))
+    }
+
+    /// Whether the last steps skipped missing segments: it is unknown whether what was open before
+    /// them continues.
+    pub(super) fn take_passed_deleted(&mut self) -> bool {
+        std::mem::take(&mut self.passed_deleted)
+    }
+
+    fn skips(&self, sequence: u64) -> bool {
+        !self.follows_objects && self.outside.contains(&sequence)
+    }
+
+    /// Fails if the caller is to learn of the fault. A verification counts orphans instead.
+    fn skip_entry(&mut self, position: EntryPosition, fault: RunFault) -> Result<()> {
+        let EntryPosition { sequence, offset } = position;
+        let RunFault::Orphan { is_first_of_slot } = fault else {
+            return Err(self.files.damaged_segment(sequence, offset));
         };
-        let path = self.files.path(&index_name(sequence));
-        let index = read().map_err(|error| unreadable(&path, error))?;
-        Ok(index.is_some_and(|index| index.summary().segment_bytes != length))
+
+        self.orphans += 1;
+        if !is_first_of_slot || self.depth == Depth::Verification {
+            return Ok(());
+        }
+        let message = format!(
+            "{} has messages from byte {offset} on whose run is missing: restore it from a copy",
+            self.files.path(&segment_name(sequence)).display()
+        );
+        Err(Error::new(Reason::Storage, message))
+    }
+
+    /// Leaves the segment, whose entries end `at` this offset.
+    fn end_segment(&mut self, at: u64) -> Result<()> {
+        // It may have grown before it was followed by what is listed now.
+        if self.list()? {
+            return Ok(());
+        }
+        let Some(segment) = self.segment.take() else {
+            return Ok(());
+        };
+
+        let sequence = segment.sequence;
+        let is_newest = self.left.as_ref().is_none_or(VecDeque::is_empty);
+        let root = segment.finish(&self.files, at, is_newest)?;
+        if let (Some(root), Some(snapshot)) = (root, &self.snapshot) {
+            snapshot.roots().insert(sequence, root);
+        }
+        Ok(())
     }
 
     /// Goes to the next segment; `false` when there is none.
@@ -244,36 +284,23 @@ impl EntryIterator {
             return Ok(false);
         };
         let expected = std::mem::replace(&mut self.expected, sequence.saturating_add(1));
+
         // The times of a segment cover those of missing ones before it.
-        if !self.follows_objects && self.outside.contains(&sequence) {
+        if self.skips(sequence) {
             return Ok(true);
         }
-        if expected < sequence {
-            // Also where the records cannot be read: what is behind the hole is still there.
-            let lost = self
-                .deleted(false)
-                .map(|deleted| deleted.lost(expected..sequence));
-            self.passed_deleted |= matches!(lost, Ok(None));
-            if !matches!(lost, Ok(None)) {
-                self.left.get_or_insert_default().push_front(sequence);
-                self.expected = sequence;
-            }
-            if let Some(lost) = lost? {
-                return Err(hole(&self.files, lost));
-            }
+        if expected < sequence
+            && let Err(error) = self.pass_missing(expected..sequence)
+        {
+            // What is behind the hole is still there.
+            self.left.get_or_insert_default().push_front(sequence);
+            self.expected = sequence;
+            return Err(error);
         }
-        match self.open(sequence) {
-            Ok(source) => {
-                self.tree = None;
-                if let Some(Source::Segment(reader)) = &source
-                    && self.snapshot.is_some()
-                    && !self.by_index
-                {
-                    let tree = self.tree.insert(MerkleTree::default());
-                    tree.push(&reader.header().encode());
-                }
-                self.segment = source.map(|source| (sequence, source));
-            }
+
+        let device = self.device.as_deref().filter(|_| !self.follows_objects);
+        match SegmentWalk::open(&self.files, sequence, self.depth, device) {
+            Ok(segment) => self.segment = segment,
             // The gateway may have deleted it since the folder was listed.
             Err(error) if matches!(self.files.has_segment(sequence), Ok(false)) => {
                 let known = self.deleted(false)?.contains(sequence);
@@ -287,37 +314,13 @@ impl EntryIterator {
         Ok(true)
     }
 
-    /// Opens a segment; `None` for one that is skipped.
-    fn open(&self, sequence: u64) -> Result<Option<Source>> {
-        // An index that cannot be read is none.
-        if self.by_index
-            && let Ok(Some(index)) = Index::of(&self.files, sequence)
-        {
-            let shares = &index.summary().devices;
-            let is_absent = |device: &String| shares.iter().all(|it| it.device != *device);
-            if !self.follows_objects && self.device.as_ref().is_some_and(is_absent) {
-                return Ok(None);
-            }
-            if let Ok(Some(outline)) = index.outline() {
-                return Ok(Some(Source::Outline(outline)));
-            }
+    /// Fails unless all these segments are recorded as deleted.
+    fn pass_missing(&mut self, sequences: std::ops::Range<u64>) -> Result<()> {
+        if let Some(lost) = self.deleted(false)?.lost(sequences) {
+            return Err(hole(&self.files, lost));
         }
-        let reader = self.files.open_segment(sequence)?;
-        Ok(Some(Source::Segment(reader)))
-    }
-
-    /// What was deleted; read again where it may be more than before.
-    pub(super) fn deleted(&mut self, again: bool) -> Result<&Deleted> {
-        if again || self.deleted.is_none() {
-            self.deleted = Some(Deleted::read(&self.files)?);
-        }
-        Ok(self.deleted.get_or_insert_default())
-    }
-
-    /// Whether the last steps skipped missing segments: it is unknown whether what was open before
-    /// them continues.
-    pub(super) fn take_passed_deleted(&mut self) -> bool {
-        std::mem::take(&mut self.passed_deleted)
+        self.passed_deleted = true;
+        Ok(())
     }
 
     /// Lists what is left, once; `true` when that was now.
@@ -325,65 +328,12 @@ impl EntryIterator {
         if self.left.is_some() {
             return Ok(false);
         }
+
         // Also after an error: a caller that continues must reach the end.
         let left = self.left.insert(VecDeque::new());
-        let from = self.expected;
+        let later = self.expected..=*self.series.sequences().end();
         let found = self.files.segments()?;
-        left.extend(found.into_iter().filter(|sequence| *sequence >= from));
+        left.extend(found.into_iter().filter(|it| later.contains(it)));
         Ok(true)
     }
-
-    /// The entry that was stepped to.
-    pub(super) fn entry(&self) -> Entry<'_> {
-        self.measured().0
-    }
-
-    /// The entry that was stepped to, and how many object bytes a fragment has in the segment.
-    pub(super) fn measured(&self) -> (Entry<'_>, usize) {
-        let (_, source) = self
-            .segment
-            .as_ref()
-            .expect("the last step was to an entry");
-        match source {
-            Source::Outline(outline) => outline.entry(),
-            Source::Segment(reader) => {
-                let entry = reader.entry();
-                let bytes = match &entry {
-                    Entry::Fragment(fragment) => fragment.bytes.len(),
-                    Entry::FlowOpened(..)
-                    | Entry::FlowClosed(..)
-                    | Entry::Gap(..)
-                    | Entry::Mark(_) => 0,
-                };
-                (entry, bytes)
-            }
-        }
-    }
-}
-
-impl Source {
-    fn step(&mut self) -> io::Result<Step> {
-        match self {
-            Self::Segment(reader) => reader.step(),
-            Self::Outline(outline) => outline.step(),
-        }
-    }
-
-    fn file_bytes(&self) -> io::Result<u64> {
-        match self {
-            Self::Segment(reader) => reader.file_bytes(),
-            Self::Outline(outline) => Ok(outline.segment_bytes()),
-        }
-    }
-}
-
-/// Every archive begins with this segment, or with the record of its deletion.
-pub(super) const FIRST_SEQUENCE: u64 = 1;
-
-pub(super) fn damaged(path: &Path, at: u64) -> Error {
-    let path = path.display();
-    Error::new(
-        Reason::Storage,
-        format!("{path} is damaged at byte {at}: restore it from a copy"),
-    )
 }

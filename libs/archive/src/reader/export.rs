@@ -2,25 +2,23 @@
 //! with this library, the tool, or another program.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::Path;
 
 use common::error::{Error, Result};
 use common::reason::Reason;
-use envelope::id::{DataKeyId, FlowId, ObjectId, SegmentId};
-use envelope::segment::{
-    Deletion, Entry, Fragment, SegmentHeader, SideCar, SideCarKey, Summary, append, segment_name,
-    side_car_name,
-};
+use envelope::id::{DataKeyId, FlowId, ObjectId};
+use envelope::segment::{Entry, Fragment, Item, RunRecord, SideCarKey};
 
 use super::Archive;
-use super::deletions::DELETIONS;
 use super::entries::EntryIterator;
+use super::export_files::{SeriesCopy, unwritable};
 use super::location::is_unanswered;
-use super::object::{EntryPosition, Filter, UnfinishedObject};
+use super::object::{EntryPosition, Filter};
 use super::query::{Matcher, Query};
+use super::runs::{RunInfo, SlotMap};
+use super::segment_walk::Depth;
 use super::side_cars::SideCars;
 
 /// What an export copied, and what it could not read.
@@ -38,29 +36,28 @@ pub struct Exported {
     pub damage: Option<Error>,
 }
 
+/// Decides by their ids which of a query's objects are copied; `None` for all.
+type IdFilter<'a> = Option<&'a dyn Fn(ObjectId) -> bool>;
+
+/// The export of one series.
 struct Export<'a> {
-    archive: &'a Archive,
     matcher: Matcher,
-    to: PathBuf,
+    selects: IdFilter<'a>,
+    copy: SeriesCopy<'a>,
     side_cars: SideCars,
     /// Objects that are copied and have not ended, with their data keys and flows.
     objects: HashMap<ObjectId, (DataKeyId, FlowId)>,
     /// Flows that are being copied and have not ended.
     flows: HashSet<FlowId>,
-    segment: Option<Segment>,
-    /// Segments of the copy so far, and those among them that replace deleted ones.
-    written: u64,
-    /// Whether segments were deleted between what was copied and what comes.
-    passed_deleted: bool,
-    exported: Exported,
+    /// The runs of the segment whose records may be selected.
+    runs: SlotMap<SelectedRun>,
+    exported: &'a mut Exported,
 }
 
-/// The segment that is written, made of one of the archive.
-struct Segment {
-    of: u64,
-    id: SegmentId,
-    file: BufWriter<File>,
-    keys: BTreeMap<DataKeyId, SideCarKey>,
+struct SelectedRun {
+    info: RunInfo,
+    /// Its entry is copied only with a record, so that the copy names no other device or key.
+    is_copied: bool,
 }
 
 impl Archive {
@@ -83,6 +80,30 @@ impl Archive {
     ///
     /// As for [`export`](Self::export).
     pub fn export_selected(&self, query: &Query, to: &Path) -> Result<Exported> {
+        self.export_atomically(query, None, to)
+    }
+
+    /// As [`export_selected`](Self::export_selected), of those objects for whose id `selects`
+    /// returns true. The copy has no entries of flows.
+    ///
+    /// # Errors
+    ///
+    /// As for [`export`](Self::export).
+    pub fn export_where(
+        &self,
+        query: &Query,
+        to: &Path,
+        selects: &dyn Fn(ObjectId) -> bool,
+    ) -> Result<Exported> {
+        self.export_atomically(query, Some(selects), to)
+    }
+
+    fn export_atomically(
+        &self,
+        query: &Query,
+        selects: IdFilter<'_>,
+        to: &Path,
+    ) -> Result<Exported> {
         if to.exists() {
             let message = format!("{} is there already: name a new folder", to.display());
             return Err(Error::new(Reason::AlreadyInitialised, message));
@@ -92,19 +113,9 @@ impl Archive {
         // It names people's devices: for its owner alone, until the owner decides otherwise.
         let made = builder.recursive(true).mode(0o700).create(&partial);
         made.map_err(|error| unwritable(&partial, error))?;
-        let export = Export {
-            archive: self,
-            matcher: Matcher::new(query.clone()),
-            to: partial.clone(),
-            side_cars: SideCars::new(&self.files),
-            objects: HashMap::new(),
-            flows: HashSet::new(),
-            segment: None,
-            written: 0,
-            passed_deleted: false,
-            exported: Exported::default(),
-        };
-        let exported = export.run().and_then(|exported| {
+
+        let copied = self.export_into(query, selects, &partial);
+        let exported = copied.and_then(|exported| {
             fs::rename(&partial, to).map_err(|error| unwritable(to, error))?;
             Ok(exported)
         });
@@ -114,87 +125,95 @@ impl Archive {
         }
         exported
     }
+
+    fn export_into(&self, query: &Query, selects: IdFilter<'_>, to: &Path) -> Result<Exported> {
+        let mut exported = Exported::default();
+        for walk in EntryIterator::of_each_series(&self.files, None, Depth::Payloads, query)? {
+            let export = Export {
+                matcher: Matcher::new(query.clone()),
+                selects,
+                copy: SeriesCopy::new(&self.files, walk.series(), to),
+                side_cars: SideCars::strict(&self.files),
+                objects: HashMap::new(),
+                flows: HashSet::new(),
+                runs: SlotMap::default(),
+                exported: &mut exported,
+            };
+            export.run(walk)?;
+        }
+
+        sys::file::sync_dir(to).map_err(|error| unwritable(to, error))?;
+        Ok(exported)
+    }
 }
 
 impl Exported {
-    fn note(&mut self, damage: Error) {
+    /// Counts damage, since the rest is worth having. A store that does not answer ends the export.
+    fn note(&mut self, error: Error) -> Result<()> {
+        if is_unanswered(&error) {
+            return Err(error);
+        }
+
         self.damaged += 1;
-        self.damage.get_or_insert(damage);
+        self.damage.get_or_insert(error);
+        Ok(())
     }
 }
 
 impl Export<'_> {
-    fn run(mut self) -> Result<Exported> {
-        let files = &self.archive.files;
-        let outside = self.matcher.query().segments_outside(files)?;
-        let mut walk = EntryIterator::new(files)?
-            .skipping(outside, None)
-            .checking_end();
+    fn run(mut self, mut walk: EntryIterator) -> Result<()> {
         loop {
             walk.follow_objects(!self.objects.is_empty());
             let position = walk.step();
             if walk.take_passed_deleted() {
-                self.pass_deleted()?;
+                self.pass_deleted();
             }
             match position {
-                Ok(Some(position)) => self.entry(position, &walk.entry())?,
+                Ok(Some(position)) => self.item(position, walk.item())?,
                 Ok(None) => break,
-                Err(error) if is_unanswered(&error) => return Err(error),
-                // The rest is worth having all the same.
-                Err(error) => self.exported.note(error),
+                Err(error) => self.exported.note(error)?,
             }
         }
-        self.finish_segment()?;
-        sys::file::sync_dir(&self.to).map_err(|error| unwritable(&self.to, error))?;
-        Ok(self.exported)
+
+        if let Err(error) = walk.check_end() {
+            self.exported.note(error)?;
+        }
+        self.copy.finish_segment()
     }
 
     /// What was open before deleted segments has no end, and behind them each flow has a new entry
     /// with its state.
-    fn pass_deleted(&mut self) -> Result<()> {
-        self.finish_segment()?;
+    fn pass_deleted(&mut self) {
         self.objects.clear();
         self.flows.clear();
-        self.passed_deleted = self.written > 0;
-        Ok(())
-    }
-
-    /// Records in the copy too that a segment was deleted here, so that the copy is checked as the
-    /// archive is. Its content is not recorded.
-    fn record_deleted(&mut self, next_begun_ms: u64) -> Result<()> {
-        self.written += 1;
-        let deletion = Deletion {
-            sequence: self.written,
-            deleted_ms: sys::clock::wall_ms(),
-            summary: Summary {
-                segment_id: SegmentId::random(),
-                segment_bytes: 0,
-                begun_ms: next_begun_ms,
-                last_ms: next_begun_ms,
-                root: [0; 32],
-                devices: Vec::new(),
-                open: Vec::new(),
-            },
-        };
-        let mut record = Vec::new();
-        deletion.append(&mut record);
-        let path = self.to.join(DELETIONS);
-        let append = || {
-            let mut options = OpenOptions::new();
-            let mut file = options.append(true).create(true).mode(0o600).open(&path)?;
-            file.write_all(&record)?;
-            sys::durable::sync(&file)
-        };
-        append().map_err(|error| unwritable(&path, error))
+        self.copy.pass_deleted();
     }
 
     /// Copies an entry that is selected.
-    fn entry(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
+    fn item(&mut self, position: EntryPosition, item: Item<'_>) -> Result<()> {
+        match item {
+            Item::Entry(entry) => self.entry(position, entry),
+            Item::Record(record) => self.record(position.sequence, record),
+            Item::Run(header) => {
+                let slot = header.slot;
+                let selected = self.matcher.select_run(header, position);
+                let run = selected.map(|info| SelectedRun {
+                    info,
+                    is_copied: false,
+                });
+                self.runs.set(slot, run);
+                Ok(())
+            }
+        }
+    }
+
+    fn entry(&mut self, position: EntryPosition, entry: Entry<'_>) -> Result<()> {
         let query = self.matcher.query();
-        let selected = match entry {
+        let selected = match &entry {
             Entry::Fragment(fragment) => return self.fragment(position, fragment),
             Entry::FlowOpened(flow, opened) => {
-                let selected = query.selects_whole_flows_of(&opened.device);
+                let selected =
+                    self.selects.is_none() && query.selects_whole_flows_of(&opened.device);
                 if selected {
                     self.flows.insert(*flow);
                 }
@@ -210,121 +229,71 @@ impl Export<'_> {
             Entry::Mark(_) => false,
         };
         if selected {
-            self.write(position, entry)?;
+            self.copy.write(position.sequence, &Item::Entry(entry))?;
         }
         Ok(())
     }
 
     fn fragment(&mut self, position: EntryPosition, fragment: &Fragment<'_>) -> Result<()> {
-        if fragment.first
-            && self.matcher.may_select(fragment.bytes)
-            && let Some(begun) = UnfinishedObject::parse(fragment, fragment.bytes.len(), position)
-            && self.matcher.selects(&begun.info)
+        let length = fragment.bytes.len();
+        if let Some(begun) = self.matcher.select_object(fragment, length, position)
+            && self.selects.is_none_or(|selects| selects(fragment.object))
         {
             let open = (begun.info.data_key_id, begun.info.flow);
             self.objects.insert(fragment.object, open);
             self.exported.objects += 1;
         }
-        let Some((data_key, _)) = self.objects.get(&fragment.object).copied() else {
+        let Some((data_key_id, _)) = self.objects.get(&fragment.object).copied() else {
             return Ok(());
         };
-        self.exported.bytes += fragment.bytes.len() as u64;
-        self.write(position, &Entry::Fragment(*fragment))?;
+
+        let item = Item::Entry(Entry::Fragment(*fragment));
+        self.copy.write(position.sequence, &item)?;
+        self.exported.bytes += length as u64;
         if fragment.trailer.is_some() {
             self.objects.remove(&fragment.object);
         }
+
         // An object over several segments has its data key in the side-car of each.
-        let keys = self.segment.as_mut().map(|segment| &mut segment.keys);
-        if let Some(keys) = keys.filter(|keys| !keys.contains_key(&data_key)) {
-            match self.side_cars.find(position.sequence, &data_key) {
-                Ok(key) => keys.extend(key.map(|key| (data_key, key.clone()))),
-                Err(error) => self.exported.note(error),
-            }
-        }
-        Ok(())
+        self.copy_key(position.sequence, data_key_id)
     }
 
-    fn write(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
-        if self
-            .segment
-            .as_ref()
-            .is_none_or(|segment| segment.of != position.sequence)
-        {
-            self.finish_segment()?;
-            let of = self.archive.files.open_segment(position.sequence)?;
-            let created_ms = of.header().created_ms;
-            if std::mem::take(&mut self.passed_deleted) {
-                self.record_deleted(created_ms)?;
-            }
-            self.written += 1;
-            self.segment = Some(self.begin_segment(position.sequence, created_ms)?);
-        }
-        let Some(segment) = &mut self.segment else {
+    fn record(&mut self, sequence: u64, record: RunRecord<'_>) -> Result<()> {
+        let Some(run) = self.runs.get_mut(record.slot) else {
             return Ok(());
         };
-        let mut bytes = Vec::new();
-        append(&mut bytes, entry);
-        let path = self.to.join(segment_name(self.written));
-        let written = segment.file.write_all(&bytes);
-        written.map_err(|error| unwritable(&path, error))
-    }
-
-    fn begin_segment(&self, of: u64, created_ms: u64) -> Result<Segment> {
-        let path = self.to.join(segment_name(self.written));
-        let id = SegmentId::random();
-        let header = SegmentHeader {
-            segment_id: id,
-            created_ms,
-        };
-        let begin = || {
-            let mut options = OpenOptions::new();
-            let file = options
-                .write(true)
-                .create_new(true)
-                .mode(0o600)
-                .open(&path)?;
-            let mut file = BufWriter::new(file);
-            file.write_all(&header.encode())?;
-            Ok(file)
-        };
-        Ok(Segment {
-            of,
-            id,
-            file: begin().map_err(|error| unwritable(&path, error))?,
-            keys: BTreeMap::new(),
-        })
-    }
-
-    fn finish_segment(&mut self) -> Result<()> {
-        let Some(segment) = self.segment.take() else {
+        let id = run.info.header.object_id(record.number);
+        let is_selected = self.matcher.selects_time(record.fields.at_ms)
+            && self.selects.is_none_or(|selects| selects(id));
+        if !is_selected {
             return Ok(());
-        };
-        let path = self.to.join(side_car_name(self.written));
-        let side_car = SideCar {
-            segment_id: segment.id,
-            keys: segment.keys.values().cloned().collect(),
-        };
-        self.exported.keys.extend(segment.keys);
-        let finish = || {
-            let file = segment
-                .file
-                .into_inner()
-                .map_err(io::IntoInnerError::into_error)?;
-            sys::durable::sync(&file)?;
-            sys::file::write_atomic(&path, &side_car.encode(), 0o600)
-        };
-        finish().map_err(|error| unwritable(&path, error))
-    }
-}
+        }
 
-fn unwritable(path: &Path, error: io::Error) -> Error {
-    if sys::file::is_full(&error) {
-        let message = "no space for the export: free some space, or name a folder on another disk";
-        return Error::new(Reason::StorageFull, message).with_source(error);
+        if !run.is_copied {
+            run.is_copied = true;
+            let header = run.info.header.clone();
+            let data_key_id = header.data_key_id;
+            self.copy.write(sequence, &Item::Run(header))?;
+            self.copy_key(sequence, data_key_id)?;
+        }
+
+        self.exported.objects += 1;
+        self.exported.bytes += record.sealed_bytes();
+        self.copy.write(sequence, &Item::Record(record))
     }
-    let message = format!(
-        "cannot write {}: {error}; check owner, mode and disk",
-        path.display()
-    );
-    Error::new(Reason::Storage, message).with_source(error)
+
+    /// Copies the data key of the entry that was written last.
+    fn copy_key(&mut self, sequence: u64, id: DataKeyId) -> Result<()> {
+        match self.side_cars.find(sequence, &id) {
+            Ok(Some(key)) => {
+                let is_new = self.copy.add_key(key);
+                if is_new {
+                    self.exported.keys.insert(id, key.clone());
+                }
+                Ok(())
+            }
+            Ok(None) => Ok(()),
+            Err(error) => self.exported.note(error),
+        }
+    }
 }

@@ -9,16 +9,16 @@ use std::sync::Arc;
 use super::store::Store;
 
 /// A file that is open.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum ArchiveFile {
     /// On a disk of this machine.
-    Here(File),
+    Here(Arc<File>),
     Stored(ReadCache),
 }
 
 /// The bytes that were read last of a file in a store. Reads at random offsets get little at a
 /// time, sequential ones more each time.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ReadCache {
     store: Arc<dyn Store>,
     name: String,

@@ -1,94 +1,142 @@
 //! Finds where an object begins: by the indexes, and in the segments that have none.
 
+use std::io;
+
 use common::error::{Error, Result};
 use common::reason::Reason;
 use envelope::id::ObjectId;
-use envelope::segment::{Entry, index_name};
+use envelope::segment::{Entry, Item, RUN_RECORDS_MAX, RunHeader, index_name};
 
 use super::Archive;
 use super::entries::EntryIterator;
-use super::index::Index;
-use super::location::{is_unanswered, unreadable};
-use super::object::{EntryPosition, UnfinishedObject};
+use super::index::{Index, IndexEntries};
+use super::location::{unless_damaged, unreadable};
+use super::object::{EntryPosition, ObjectInfo, UnfinishedObject};
+use super::runs::{RunInfo, SlotMap, TimeFormatter};
+
+/// What the index of a segment knows of an object.
+enum Indexed {
+    Absent,
+    BeginsAt(u64),
+    /// The segment has the object's run, or no index.
+    Possible,
+}
 
 impl Archive {
     /// Finds the beginning of an object.
-    pub(super) fn find(&self, id: ObjectId) -> Result<UnfinishedObject> {
+    pub(super) fn find(&self, id: ObjectId) -> Result<ObjectInfo> {
+        let mut excluded = Vec::new();
         for sequence in self.files.segments()? {
-            let found = match self.find_in_index(sequence, id) {
-                Ok(Some(None)) => continue,
-                Ok(Some(Some(offset))) => self.at(EntryPosition { sequence, offset }, id)?,
-                Err(error) if is_unanswered(&error) => return Err(error),
-                // Without a readable index, the segment itself is searched.
-                Ok(None) | Err(_) => self.search(sequence, id)?,
-            };
-            if let Some(begun) = found {
-                return Ok(begun);
+            let indexed = self.find_in_index(sequence, id);
+            let path = || self.files.path(&index_name(sequence));
+            match unless_damaged(indexed.map_err(|error| unreadable(&path(), error)))? {
+                Some(Indexed::Absent) => {
+                    excluded.push(sequence);
+                    continue;
+                }
+                Some(Indexed::BeginsAt(offset)) => {
+                    let begun = self.at(EntryPosition { sequence, offset }, id);
+                    if let Some(info) = unless_damaged(begun)?.flatten() {
+                        return Ok(info);
+                    }
+                }
+                Some(Indexed::Possible) | None => {}
+            }
+
+            if let Some(info) = self.search(sequence, id)? {
+                return Ok(info);
             }
         }
-        self.search_all(id)
+        self.search_excluded(&excluded, id)
     }
 
-    /// Where in a segment an object begins, as its index has it; `None` where there is no index.
-    fn find_in_index(&self, sequence: u64, id: ObjectId) -> Result<Option<Option<u64>>> {
-        let index = Index::of(&self.files, sequence);
-        let found = index.and_then(|index| index.map(|mut index| index.find(id)).transpose());
-        found.map_err(|error| unreadable(&self.files.path(&index_name(sequence)), error))
+    fn find_in_index(&self, sequence: u64, id: ObjectId) -> io::Result<Indexed> {
+        let Some(mut index) = Index::of(&self.files, sequence)? else {
+            return Ok(Indexed::Possible);
+        };
+
+        if let Some(offset) = index.find(id)? {
+            return Ok(Indexed::BeginsAt(offset));
+        }
+        if may_be_record(id) && index.find(RunHeader::id_of(id))?.is_some() {
+            return Ok(Indexed::Possible);
+        }
+        Ok(Indexed::Absent)
     }
 
-    /// Reads the object that should begin at `position`.
-    fn at(&self, position: EntryPosition, id: ObjectId) -> Result<Option<UnfinishedObject>> {
-        let Some(mut walk) = unless_damaged(EntryIterator::from(&self.files, position))? else {
+    /// Reads the object whose first fragment should be at `position`.
+    fn at(&self, position: EntryPosition, id: ObjectId) -> Result<Option<ObjectInfo>> {
+        let mut walk = EntryIterator::from(&self.files, position)?;
+        let Some(position) = walk.step()? else {
             return Ok(None);
         };
-        let found = unless_damaged(walk.step())?.flatten();
-        Ok(found.and_then(|found| begins(&walk, id, found)))
+
+        let (item, length) = walk.measured();
+        Ok(begins(&item, length, position, id))
     }
 
-    /// Reads a segment from its beginning.
-    fn search(&self, sequence: u64, id: ObjectId) -> Result<Option<UnfinishedObject>> {
-        match unless_damaged(EntryIterator::within(&self.files, sequence))? {
-            Some(walk) => search(walk, id),
-            None => Ok(None),
+    /// Reads a segment until the object begins; it may be behind damage. Also for a record this
+    /// starts at the first entry, since only the first run in a slot counts.
+    fn search(&self, sequence: u64, id: ObjectId) -> Result<Option<ObjectInfo>> {
+        let mut walk = EntryIterator::within(&self.files, sequence);
+        let mut runs: SlotMap<RunInfo> = SlotMap::default();
+        while let Some(position) = walk.step_over_damage()? {
+            let (item, length) = walk.measured();
+            if let Some(info) = begins(&item, length, position, id) {
+                return Ok(Some(info));
+            }
+
+            match item {
+                Item::Run(header) if header.id == RunHeader::id_of(id) => {
+                    runs.set(header.slot, RunInfo::parse(header, position));
+                }
+                Item::Record(record) => {
+                    if let Some(run) = runs.get(record.slot)
+                        && run.header.object_id(record.number) == id
+                    {
+                        let mut times = TimeFormatter::default();
+                        return Ok(Some(run.describe(&record, position, &mut times)));
+                    }
+                }
+                Item::Run(_) | Item::Entry(_) => {}
+            }
         }
+        Ok(None)
     }
 
     /// The ids of an index are read one by one, and one may be damaged: before an object counts as
-    /// missing, the whole index and its checksum are read.
-    fn search_all(&self, id: ObjectId) -> Result<UnfinishedObject> {
-        let found = search(EntryIterator::without_payload(&self.files)?, id)?;
-        found.ok_or_else(|| not_found(id))
-    }
-}
-
-/// Reads on until the object begins; it may be behind damage.
-fn search(mut walk: EntryIterator, id: ObjectId) -> Result<Option<UnfinishedObject>> {
-    while let Some(position) = walk.step_over_damage()? {
-        if let Some(begun) = begins(&walk, id, position) {
-            return Ok(Some(begun));
+    /// missing, the checksum of each index that has excluded it is compared.
+    fn search_excluded(&self, excluded: &[u64], id: ObjectId) -> Result<ObjectInfo> {
+        for &sequence in excluded {
+            let outline = unless_damaged(IndexEntries::read(&self.files, sequence))?;
+            let is_damaged = outline.flatten().is_none();
+            if is_damaged && let Some(info) = self.search(sequence, id)? {
+                return Ok(info);
+            }
         }
-    }
-    Ok(None)
-}
 
-/// Damage is no answer; a store that gives none is an error.
-fn unless_damaged<T>(read: Result<T>) -> Result<Option<T>> {
-    match read {
-        Err(error) if is_unanswered(&error) => Err(error),
-        read => Ok(read.ok()),
+        let message = format!("no object {id} in this archive: list it to see its objects");
+        Err(Error::new(Reason::ObjectNotFound, message))
     }
 }
 
-fn begins(walk: &EntryIterator, id: ObjectId, position: EntryPosition) -> Option<UnfinishedObject> {
-    match walk.measured() {
-        (Entry::Fragment(part), length) if part.object == id && part.first => {
-            UnfinishedObject::parse(&part, length, position)
+/// Whether an id ends in the number of a record. Few random ones do, which saves a second search.
+fn may_be_record(id: ObjectId) -> bool {
+    let [.., first, second, third, fourth] = *id.as_bytes();
+    u32::from_be_bytes([first, second, third, fourth]) <= RUN_RECORDS_MAX
+}
+
+/// The object `id`, if `item` is its first fragment.
+fn begins(
+    item: &Item<'_>,
+    length: usize,
+    position: EntryPosition,
+    id: ObjectId,
+) -> Option<ObjectInfo> {
+    match item {
+        Item::Entry(Entry::Fragment(part)) if part.object == id && part.first => {
+            UnfinishedObject::parse(part, length, position).map(|begun| begun.info)
         }
-        _other => None,
+        Item::Entry(_) | Item::Run(_) | Item::Record(_) => None,
     }
-}
-
-fn not_found(id: ObjectId) -> Error {
-    let message = format!("no object {id} in this archive: list it to see its objects");
-    Error::new(Reason::ObjectNotFound, message)
 }

@@ -5,17 +5,18 @@
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
-use envelope::FormatError;
+use common::error::Result;
 use envelope::id::ObjectId;
 use envelope::segment::{
-    Entry, INDEX_HEADER_BYTES, INDEX_ID_BYTES, IndexHeader, IndexedEntry, Summary, index_id,
+    INDEX_HEADER_BYTES, INDEX_ID_BYTES, IndexHeader, IndexedItem, Item, Summary, index_id,
     index_name, segment_name,
 };
 
 use super::file::ArchiveFile;
-use super::location::ArchiveLocation;
-use super::segment_reader::{SegmentReader, Step};
+use super::item_reader::{ItemReader, Step, invalid};
+use super::location::{ArchiveLocation, unreadable};
 
 /// An index whose front was read.
 #[derive(Debug)]
@@ -26,9 +27,10 @@ pub struct Index {
 }
 
 /// The entries of a segment, out of its index.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct IndexEntries {
-    index: Vec<u8>,
+    index: Arc<Vec<u8>>,
+    is_full: bool,
     /// What of it is left behind the entry that was stepped to.
     left: Range<usize>,
     /// The entry that was stepped to.
@@ -66,7 +68,7 @@ impl Index {
     /// Whether the segment that is there now is the one that the index was made of.
     fn is_of(&self, files: &ArchiveLocation, sequence: u64) -> io::Result<bool> {
         let segment = files.open(&segment_name(sequence));
-        let Some(segment) = there(segment.and_then(SegmentReader::of))? else {
+        let Some(segment) = there(segment.and_then(ItemReader::of))? else {
             return Ok(false);
         };
         Ok(self.summary.segment_id == segment.header().segment_id
@@ -88,7 +90,12 @@ impl Index {
         Ok(self.outline()?.is_some())
     }
 
-    /// Finds where in the segment object `id` begins.
+    /// Whether the outline has more than the gaps.
+    pub(super) fn has_full_outline(&self) -> bool {
+        self.header.has_full_outline()
+    }
+
+    /// Finds where in the segment the object or run `id` begins.
     pub(super) fn find(&mut self, id: ObjectId) -> io::Result<Option<u64>> {
         let mut low = 0;
         let mut high = self.header.objects();
@@ -124,19 +131,32 @@ impl Index {
             left: end - outline.len()..end,
             entry: 0..0,
             segment_bytes: self.summary.segment_bytes,
-            index,
+            is_full: self.has_full_outline(),
+            index: Arc::new(index),
         }))
     }
 }
 
 impl IndexEntries {
+    /// Reads the outline of a segment; `None` where it has no index that is whole.
+    pub(super) fn read(files: &ArchiveLocation, sequence: u64) -> Result<Option<Self>> {
+        let index = Index::of(files, sequence);
+        let outline = index.and_then(|index| index.map_or(Ok(None), Index::outline));
+        outline.map_err(|error| unreadable(&files.path(&index_name(sequence)), error))
+    }
+
+    /// Whether it has more than the gaps.
+    pub(super) fn is_full(&self) -> bool {
+        self.is_full
+    }
+
     /// Goes to the next entry.
     pub(super) fn step(&mut self) -> io::Result<Step> {
         let left = &self.index[self.left.clone()];
         if left.is_empty() {
             return Ok(Step::End(self.segment_bytes));
         }
-        let (outlined, rest) = IndexedEntry::next(left).map_err(invalid)?;
+        let (outlined, rest) = IndexedItem::next(left).map_err(invalid)?;
         let at = outlined.offset;
         let next = self.left.end - rest.len();
         self.entry = self.left.start..next;
@@ -145,10 +165,10 @@ impl IndexEntries {
     }
 
     /// The entry that was stepped to, and how many object bytes a fragment has in the segment.
-    pub(super) fn entry(&self) -> (Entry<'_>, usize) {
-        let read = IndexedEntry::next(&self.index[self.entry.clone()]);
+    pub(super) fn measured(&self) -> (Item<'_>, usize) {
+        let read = IndexedItem::next(&self.index[self.entry.clone()]);
         let (outlined, _) = read.expect("the entry was taken apart when it was stepped to");
-        (outlined.entry, outlined.fragment_bytes)
+        (outlined.item, outlined.fragment_bytes)
     }
 
     pub(super) fn segment_bytes(&self) -> u64 {
@@ -187,8 +207,4 @@ fn there<T>(opened: io::Result<T>) -> io::Result<Option<T>> {
         Err(error) if is_none(error.kind()) => Ok(None),
         Err(error) => Err(error),
     }
-}
-
-fn invalid(error: FormatError) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, error)
 }

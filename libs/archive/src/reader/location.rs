@@ -13,7 +13,7 @@ use envelope::FormatError;
 use envelope::segment::{segment_name, sequence_of};
 
 use super::file::ArchiveFile;
-use super::segment_reader::SegmentReader;
+use super::item_reader::ItemReader;
 use super::store::Store;
 
 /// The files of one archive.
@@ -43,8 +43,8 @@ pub fn stored_sequence_of(name: &str) -> Option<u64> {
 const STORED: &str = ".stored";
 const INDEX: &str = ".idx";
 
-/// The numbers of the segments in the folder `dir`, oldest first, with those that were moved to a
-/// store: of these the index is still here.
+/// The numbers of the segments in the folder `dir`, with those that were moved to a store: of these
+/// the index is still here. They are sorted, and so oldest first within each series.
 ///
 /// # Errors
 ///
@@ -102,7 +102,7 @@ impl ArchiveLocation {
         }
     }
 
-    /// The numbers of the segments, oldest first.
+    /// The numbers of the segments, sorted.
     pub(super) fn segments(&self) -> Result<Vec<u64>> {
         let found = match self {
             Self::Dir { dir, .. } => segments_in(dir),
@@ -148,7 +148,7 @@ impl ArchiveLocation {
         };
         let missing = match File::open(dir.join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => error,
-            opened => return Ok(ArchiveFile::Here(opened?)),
+            opened => return Ok(ArchiveFile::Here(opened?.into())),
         };
         match sequence_of(name) {
             Some(sequence) if is_moved(dir, sequence)? => {}
@@ -186,10 +186,22 @@ impl ArchiveLocation {
         Ok(bytes)
     }
 
-    pub(super) fn open_segment(&self, sequence: u64) -> Result<SegmentReader> {
+    pub(super) fn open_segment(&self, sequence: u64) -> Result<ItemReader> {
         let name = segment_name(sequence);
-        let opened = self.open(&name).and_then(SegmentReader::of);
+        let opened = self.open(&name).and_then(ItemReader::of);
         opened.map_err(|error| unreadable(&self.path(&name), error))
+    }
+
+    pub(super) fn unreadable_segment(&self, sequence: u64, error: io::Error) -> Error {
+        unreadable(&self.path(&segment_name(sequence)), error)
+    }
+
+    pub(super) fn damaged_segment(&self, sequence: u64, at: u64) -> Error {
+        let message = format!(
+            "{} is damaged at byte {at}: restore it from a copy",
+            self.path(&segment_name(sequence)).display()
+        );
+        Error::new(Reason::Storage, message)
     }
 
     /// Where a file is, for people.
@@ -226,6 +238,14 @@ pub(super) fn unreadable(path: &Path, error: io::Error) -> Error {
 /// Whether a store did not answer, or denied access: that is no error of the archive.
 pub(super) fn is_unanswered(error: &Error) -> bool {
     [Reason::Unavailable, Reason::Denied].contains(&error.reason())
+}
+
+/// `None` for damage. A store that does not answer stays an error.
+pub(super) fn unless_damaged<T>(read: Result<T>) -> Result<Option<T>> {
+    match read {
+        Err(error) if is_unanswered(&error) => Err(error),
+        read => Ok(read.ok()),
+    }
 }
 
 /// The error for a file that is of another kind than its name.

@@ -5,6 +5,9 @@
 //! Listing and the structural check need no keys; reading an object requests its data key from the
 //! KMS.
 //!
+//! Its segments form series, by retention (ADR 0099). Lists merge them by time. Series are closed
+//! and uploaded independently, so a store may lack objects that are older than its newest.
+//!
 //! Reads files and writes output without yielding; on a runtime that must not block, call from
 //! a blocking thread.
 
@@ -12,32 +15,42 @@ mod deletions;
 mod end;
 mod entries;
 mod export;
+mod export_files;
 mod file;
 mod find;
+mod fragments;
 mod gaps;
-mod get;
 mod holds;
 mod index;
+mod item_reader;
+mod key_cache;
 pub mod keys;
 mod known;
 mod ledger;
 mod list;
 mod location;
+mod merge;
 mod object;
+mod object_reader;
 mod opener;
 mod query;
 mod range;
 mod reorder;
+mod runs;
 mod scan;
 mod segment_reader;
+mod segment_walk;
+mod series;
 mod side_cars;
 mod snapshot;
 mod stats;
 mod store;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod verify;
 mod verify_ledger;
+mod verify_outline;
 mod verify_pass;
 pub mod verify_signatures;
 mod verify_structure;
@@ -54,32 +67,38 @@ pub use export::Exported;
 pub use gaps::{GapInfo, Gaps};
 pub use holds::{HoldLock, HoldOrder, holds};
 pub use index::Index;
+pub use item_reader::{ItemReader, Step};
 pub use keys::DataKeySource;
 pub use known::known_archive;
+#[cfg(feature = "writer")]
+pub(crate) use known::note_series;
 pub use ledger::{LEDGER, Ledger};
 pub use list::Objects;
 #[cfg(feature = "writer")]
 pub(crate) use location::SPOOL;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
 pub use object::{Direction, Filter, ObjectInfo};
-pub use opener::ObjectOpener;
+pub use opener::{ObjectOpener, PREFETCH_OBJECTS};
 pub use query::Query;
 #[cfg(feature = "s3")]
 pub use s3::{S3Store, S3Upload, STORE_FILE, StoreSettings, Trial};
 #[cfg(feature = "writer")]
 pub(crate) use scan::Scanner;
 pub use scan::{SegmentScan, scan};
-pub use segment_reader::{SegmentReader, Step};
+pub use segment_reader::SegmentReader;
 #[cfg(feature = "writer")]
 pub(crate) use side_cars::read_side_car;
 pub use stats::{Counts, DeviceCounts, Stats};
 pub use store::{Part, Store};
+pub use tally::Tally;
 pub use verify::{FAILURES_MAX, VerifyFailure, VerifyReport};
 pub use verify_ledger::{Anchor, LedgerReport};
 pub use verify_signatures::{PublicKeySource, SignatureReport};
 pub use verify_structure::StructureReport;
 
+use self::entries::EntryIterator;
 use self::location::ArchiveLocation;
+use self::segment_walk::Depth;
 use self::snapshot::Snapshot;
 
 /// An archive, in a folder or in a store.
@@ -140,7 +159,7 @@ impl Archive {
         Err(Error::new(Reason::NotInitialised, message))
     }
 
-    /// Opens the archive that a gateway has in `store`: everything up to its last closed segment.
+    /// Opens the archive that a gateway has in `store`: each series up to its last closed segment.
     /// Nothing of the gateway itself is needed.
     ///
     /// # Errors
@@ -159,6 +178,12 @@ impl Archive {
             files,
             snapshot: None,
         })
+    }
+
+    /// Whether it was opened [in a store](Self::in_store), which may lack its newest segments.
+    #[must_use]
+    pub fn is_in_store(&self) -> bool {
+        matches!(self.files, ArchiveLocation::Store(_))
     }
 
     /// Reads segments that were moved out of this archive's folder in `store`.
@@ -200,7 +225,7 @@ impl Archive {
     ///
     /// As for [`list`](Self::list).
     pub fn query(&self, query: Query) -> Result<Objects> {
-        Objects::new(self, query)
+        Objects::new(self, &query)
     }
 
     /// Lists the gaps, in the order they were recorded.
@@ -218,6 +243,21 @@ impl Archive {
     ///
     /// As for [`list`](Self::list).
     pub fn gaps_in(&self, query: Query) -> Result<Gaps> {
-        Gaps::new(self, query)
+        // Any segment may have a gap of no device.
+        Gaps::new(self, &query, None)
+    }
+
+    /// Reads the records of the segments that have expired.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when their file cannot be read.
+    pub fn deletions(&self) -> Result<Deletions> {
+        Deletions::of(&self.files)
+    }
+
+    /// One walk for each series, up to the end of the snapshot if this is one.
+    fn walks(&self, depth: Depth, query: &Query) -> Result<Vec<EntryIterator>> {
+        EntryIterator::of_each_series(&self.files, self.snapshot.as_ref(), depth, query)
     }
 }

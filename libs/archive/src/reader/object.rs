@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use envelope::context::reserved;
+use common::time::parse_rfc3339;
+use envelope::context::{EncryptionContext, reserved};
 use envelope::id::{DataKeyId, FlowId, KeyVersion, ObjectId};
 use envelope::limits::CHUNK_BYTES;
 use envelope::object::{Prologue, SALT_AND_COMMITMENT_BYTES, SEALED_CHUNK_BYTES};
@@ -68,8 +69,18 @@ pub struct ObjectInfo {
     pub complete: bool,
     /// Whether the gateway stopped before it sealed the object's end; the bytes before can be read.
     pub truncated: bool,
-    /// The position of the object's first fragment.
+    /// The position of the object's record or first fragment.
     pub(super) position: EntryPosition,
+    /// `None` for an object in fragments.
+    pub(super) record: Option<RecordOrigin>,
+}
+
+/// What only an object that is a record has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct RecordOrigin {
+    /// Where its run's entry begins, in the same segment.
+    pub(super) run_offset: u64,
+    pub(super) at_ms: u64,
 }
 
 /// The position of an entry.
@@ -85,6 +96,17 @@ pub(super) struct UnfinishedObject {
     pub(super) info: ObjectInfo,
     /// Sealed bytes behind the object's header so far.
     pub(super) sealed_bytes: u64,
+}
+
+impl ObjectInfo {
+    /// When its first byte passed, in milliseconds since 1970-01-01 UTC; 0 if that is unknown.
+    #[must_use]
+    pub fn time_ms(&self) -> u64 {
+        match self.record {
+            Some(record) => record.at_ms,
+            None => parse_rfc3339(&self.time).unwrap_or(0),
+        }
+    }
 }
 
 impl Direction {
@@ -137,28 +159,56 @@ impl UnfinishedObject {
 }
 
 /// Reads an archived object's context.
-pub(super) fn describe(prologue: &Prologue, position: EntryPosition) -> Option<ObjectInfo> {
-    // Among so few names, most of which differ in length, this is faster than a binary search.
-    let pairs: Vec<_> = prologue.context.iter().collect();
-    let get = |key: &str| pairs.iter().find(|it| it.0 == key).map(|it| it.1);
-    let text = |key| get(key).map(str::to_owned);
+fn describe(prologue: &Prologue, position: EntryPosition) -> Option<ObjectInfo> {
+    let context = &prologue.context;
     Some(ObjectInfo {
-        object_id: prologue.object_id,
-        device: text(reserved::DEVICE)?,
-        protocol: text(reserved::PROTOCOL)?,
-        direction: Direction::parse(get(reserved::DIRECTION)?)?,
-        flow: get(reserved::FLOW)?.parse().ok()?,
-        offset: get(reserved::OFFSET)?.parse().ok()?,
+        flow: context.get(reserved::FLOW)?.parse().ok()?,
+        offset: context.get(reserved::OFFSET)?.parse().ok()?,
+        time: context.get(reserved::TIME)?.to_owned(),
+        ..describe_shared(prologue.object_id, prologue.data_key_id, context, position)?
+    })
+}
+
+/// Reads what the contexts of objects and of runs have in common: all but flow, offset and time.
+pub(super) fn describe_shared(
+    object_id: ObjectId,
+    data_key_id: DataKeyId,
+    context: &EncryptionContext,
+    position: EntryPosition,
+) -> Option<ObjectInfo> {
+    let (device, protocol, direction) = route_of(context)?;
+
+    // Among so few names, most of which differ in length, this is faster than a search for each.
+    let mut label = BTreeMap::new();
+    for (key, value) in context.iter() {
+        if let Some((name, _)) = LABELS.iter().find(|it| it.1 == key) {
+            label.insert(*name, value.to_owned());
+        }
+    }
+
+    Some(ObjectInfo {
+        object_id,
+        device: device.to_owned(),
+        protocol: protocol.to_owned(),
+        direction,
+        flow: FlowId::from_bytes([0; 16]),
+        offset: 0,
         bytes: 0,
-        time: text(reserved::TIME)?,
+        time: String::new(),
         key_version: None,
-        data_key_id: prologue.data_key_id,
-        label: LABELS
-            .iter()
-            .filter_map(|(name, key)| Some((*name, text(key)?)))
-            .collect(),
+        data_key_id,
+        label,
         complete: false,
         truncated: false,
         position,
+        record: None,
     })
+}
+
+/// Device, protocol and direction, which every context in an archive has.
+pub(super) fn route_of(context: &EncryptionContext) -> Option<(&str, &str, Direction)> {
+    let device = context.get(reserved::DEVICE)?;
+    let protocol = context.get(reserved::PROTOCOL)?;
+    let direction = Direction::parse(context.get(reserved::DIRECTION)?)?;
+    Some((device, protocol, direction))
 }

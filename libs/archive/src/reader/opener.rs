@@ -1,48 +1,70 @@
-//! Opens objects that were listed, and requests each data key once.
+//! Opens objects, and requests each data key once.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::io;
 
 use common::error::Result;
-use envelope::context::EncryptionContext;
+use common::reason::Reason;
 use envelope::id::{DataKeyId, ObjectId};
-use envelope::secret::SecretKey;
 
 use super::Archive;
-use super::keys::DataKeySource;
-use super::list::key_version;
+use super::key_cache::{KeyCache, KeyRequest};
+use super::keys::{BATCH_KEYS_MAX, DataKeySource};
+use super::location::unless_damaged;
 use super::object::ObjectInfo;
+use super::object_reader::ObjectReader;
 use super::side_cars::SideCars;
 
-/// Opens many objects of one archive; [`Archive::get`] searches the archive and calls the KMS for
-/// each.
+/// How many objects to pass to [`ObjectOpener::prefetch`] at most.
+pub const PREFETCH_OBJECTS: usize = 16_384;
+
+/// Opens many objects of one archive, fastest in the order of their list; [`Archive::get`] searches
+/// the archive and calls the KMS for each.
 pub struct ObjectOpener<'a, K> {
-    archive: &'a Archive,
     source: &'a K,
-    side_cars: SideCars,
-    keys: HashMap<DataKeyId, (EncryptionContext, SecretKey)>,
+    reader: ObjectReader,
+    keys: KeyCache,
+    /// The data keys of the last prefetch. Any other is requested again after a refusal.
+    prefetched: HashSet<DataKeyId>,
 }
 
 impl Archive {
+    /// Opens object `id` and writes its bytes to `out`; nothing that is not authentic is written.
+    ///
+    /// # Errors
+    ///
+    /// `OBJECT_NOT_FOUND`; what the KMS answers for the data key; `STORAGE` for files and `out`.
+    /// `OPEN_FAILED` when the object was changed or is [truncated](ObjectInfo::truncated): what was
+    /// written until then is its true beginning, not the whole.
+    pub async fn get(
+        &self,
+        id: ObjectId,
+        keys: &impl DataKeySource,
+        out: &mut impl io::Write,
+    ) -> Result<ObjectInfo> {
+        let info = self.find(id)?;
+        self.opener(keys).open(&info, out).await
+    }
+
     /// Prepares to open objects with the data keys of `source`.
     pub fn opener<'a, K: DataKeySource>(&'a self, source: &'a K) -> ObjectOpener<'a, K> {
         ObjectOpener {
-            archive: self,
             source,
-            side_cars: SideCars::new(&self.files),
-            keys: HashMap::new(),
+            reader: ObjectReader::new(&self.files),
+            keys: KeyCache::new(SideCars::salvaging(&self.files)),
+            prefetched: HashSet::new(),
         }
     }
 
-    /// Finds object `id`, without a key. Its length and whether it is complete are filled in when
-    /// it is opened.
+    /// Finds object `id`, without a key. Its length and whether it is complete are certain only
+    /// when it is opened.
     ///
     /// # Errors
     ///
     /// `OBJECT_NOT_FOUND`; `STORAGE` for files.
     pub fn locate(&self, id: ObjectId) -> Result<ObjectInfo> {
-        let mut info = self.find(id)?.info;
-        info.key_version = key_version(&mut SideCars::new(&self.files), &info)?;
+        let mut info = self.find(id)?;
+        info.key_version = SideCars::salvaging(&self.files).key_version(&info)?;
         Ok(info)
     }
 }
@@ -58,19 +80,63 @@ impl<K: DataKeySource> ObjectOpener<'_, K> {
         info: &ObjectInfo,
         out: &mut impl io::Write,
     ) -> Result<ObjectInfo> {
-        let id = info.data_key_id;
-        if !self.keys.contains_key(&id) {
-            let unwrapped = Archive::data_key_in(&mut self.side_cars, info, self.source);
-            let (context, key) = unwrapped.await?;
-            if self.keys.len() >= KEYS_MAX {
-                self.keys.clear();
+        let id = &info.data_key_id;
+        if !self.keys.is_open(id) {
+            if !self.prefetched.contains(id) {
+                self.keys.remove(id);
             }
-            self.keys.insert(id, (context, key?));
+            self.limit_keys();
+
+            let request = self.keys.request_for(info)?;
+            if let Some(request) = request {
+                self.keys.fetch(self.source, &[request]).await?;
+            }
         }
-        let (context, key) = &self.keys[&id];
-        self.archive.open_object(info, context, key, out)
+
+        self.reader.open(info, self.keys.get(info)?, out)
+    }
+
+    /// Requests in batches the data keys that `objects` still lack. [`open`](Self::open) reports
+    /// refusals and damage; a refusal is remembered until a prefetch that does not need that key.
+    ///
+    /// # Errors
+    ///
+    /// The KMS or a store does not answer.
+    pub async fn prefetch(&mut self, objects: &[&ObjectInfo]) -> Result<()> {
+        let requests = self.begin_prefetch(objects)?;
+        for batch in requests.chunks(BATCH_KEYS_MAX) {
+            match self.keys.fetch(self.source, batch).await {
+                // The keys so far have been charged, so their objects are still to be opened.
+                Err(error) if error.reason() == Reason::Quota => break,
+                fetched => fetched?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns what to request, in the order of first use.
+    fn begin_prefetch(&mut self, objects: &[&ObjectInfo]) -> Result<Vec<KeyRequest>> {
+        self.prefetched.clear();
+        let mut requests = Vec::new();
+        for info in objects {
+            let is_first_use = self.prefetched.insert(info.data_key_id);
+            if is_first_use && !self.keys.is_open(&info.data_key_id) {
+                requests.extend(unless_damaged(self.keys.request_for(info))?.flatten());
+            }
+        }
+
+        self.keys
+            .retain(|id, is_open| is_open || self.prefetched.contains(id));
+        self.limit_keys();
+        Ok(requests)
+    }
+
+    fn limit_keys(&mut self) {
+        if self.keys.count() >= self.prefetched.len() + KEYS_MAX {
+            self.keys.retain(|id, _| self.prefetched.contains(id));
+        }
     }
 }
 
-/// Data keys that are cached: as many as begin in a segment.
+/// Data keys that are cached besides those of a prefetch: as many as begin in a segment.
 const KEYS_MAX: usize = 8_192;

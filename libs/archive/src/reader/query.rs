@@ -5,12 +5,13 @@ use std::ops::Range;
 
 use common::error::Result;
 use envelope::context::{EncryptionContext, reserved};
-use envelope::segment::index_name;
+use envelope::segment::{Fragment, RunHeader, index_name};
 use memchr::memmem::Finder;
 
 use super::index::Index;
 use super::location::{ArchiveLocation, is_unanswered, unreadable};
-use super::object::{Direction, Filter, ObjectInfo};
+use super::object::{Direction, EntryPosition, Filter, ObjectInfo, UnfinishedObject};
+use super::runs::RunInfo;
 
 /// Which objects to list or export. The default selects all; each field that is set selects fewer.
 #[derive(Clone, Debug, Default)]
@@ -63,16 +64,19 @@ impl Query {
             && self.period.as_ref().is_none_or(overlaps)
     }
 
-    /// The segments in which no object of the period begins, by the summaries of their indexes.
+    /// Those segments of one series in which no object of the period begins, by their summaries.
     ///
     /// An object is written after its time: when its data key or its label has come, or a disk
     /// works again. And a clock can be set back. So a segment counts from the beginning of the one
     /// before it, and each is judged by itself: their times need not be in order.
-    pub(super) fn segments_outside(&self, files: &ArchiveLocation) -> Result<BTreeSet<u64>> {
+    pub(super) fn segments_outside(
+        &self,
+        files: &ArchiveLocation,
+        sequences: &[u64],
+    ) -> Result<BTreeSet<u64>> {
         let Some(period) = &self.period else {
             return Ok(BTreeSet::new());
         };
-        let sequences = files.segments()?;
         let times = sequences.iter().map(|sequence| times_of(files, *sequence));
         let times = times.collect::<Result<Vec<_>>>()?;
         let is_outside = |at: usize| {
@@ -138,9 +142,37 @@ impl Matcher {
         &self.query
     }
 
+    /// The object that begins with `fragment`, if there is one and it is selected. In the segment
+    /// the fragment has `length` object bytes.
+    pub(super) fn select_object(
+        &self,
+        fragment: &Fragment<'_>,
+        length: usize,
+        position: EntryPosition,
+    ) -> Option<UnfinishedObject> {
+        if !fragment.first || !self.may_select(fragment.bytes) {
+            return None;
+        }
+
+        let begun = UnfinishedObject::parse(fragment, length, position)?;
+        let period = self.period.as_ref();
+        let is_in_period = period.is_none_or(|it| it.contains(&begun.info.time));
+        (is_in_period && self.selects_at_any_time(&begun.info)).then_some(begun)
+    }
+
+    /// The run, if its records are selected whenever [their time is](Self::selects_time).
+    pub(super) fn select_run(&self, header: RunHeader, position: EntryPosition) -> Option<RunInfo> {
+        RunInfo::parse(header, position).filter(|run| self.selects_at_any_time(&run.shared))
+    }
+
+    pub(super) fn selects_time(&self, at_ms: u64) -> bool {
+        let period = self.query.period.as_ref();
+        period.is_none_or(|it| it.contains(&at_ms))
+    }
+
     /// Whether the object that begins with these bytes can be selected. For speed: to parse each
     /// prologue takes ten times as long as to read the archive.
-    pub(super) fn may_select(&self, first_bytes: &[u8]) -> bool {
+    fn may_select(&self, first_bytes: &[u8]) -> bool {
         let is_in = |period: &Range<String>| {
             self.time_key.find_iter(first_bytes).any(|at| {
                 let value = &first_bytes[at + self.time_key.needle().len()..];
@@ -153,14 +185,10 @@ impl Matcher {
             && self.period.as_ref().is_none_or(is_in)
     }
 
-    pub(super) fn selects(&self, info: &ObjectInfo) -> bool {
+    fn selects_at_any_time(&self, info: &ObjectInfo) -> bool {
         let query = &self.query;
         let message = info.label.get("message").map_or("", String::as_str);
         query.device.as_ref().is_none_or(|it| *it == info.device)
-            && self
-                .period
-                .as_ref()
-                .is_none_or(|it| it.contains(&info.time))
             && query
                 .protocol
                 .as_ref()

@@ -15,10 +15,13 @@ use envelope::segment::{ENTRY_HEADER_BYTES, segment_name};
 use super::Archive;
 use super::entries::EntryIterator;
 use super::file::ArchiveFile;
-use super::get::{follow, open_failed};
+use super::fragments::{cannot_write, follow, open_failed};
+use super::key_cache::KeyCache;
 use super::keys::DataKeySource;
 use super::location::unreadable;
 use super::object::{EntryPosition, ObjectInfo};
+use super::object_reader::ObjectReader;
+use super::side_cars::SideCars;
 
 /// The positions of an object's sealed bytes.
 struct Extents {
@@ -54,15 +57,26 @@ impl Archive {
         keys: &impl DataKeySource,
         out: &mut impl io::Write,
     ) -> Result<u64> {
-        let info = self.find(id)?.info;
+        let info = self.find(id)?;
+        let mut cache = KeyCache::new(SideCars::salvaging(&self.files));
+        let request = cache.request_for(&info)?;
+        cache.fetch(keys, request.as_slice()).await?;
+        let key = cache.get(&info)?;
+
+        if let Some(origin) = info.record {
+            let part = clip(&range, 0, info.bytes as usize);
+            let written = part.len() as u64;
+            ObjectReader::new(&self.files).open_record(&info, origin, key, part, out)?;
+            return Ok(written);
+        }
+
         let extents = self.extents(&info)?;
-        let (context, key) = self.data_key(&info, keys).await?;
         let failed = |failed| open_failed(&info, failed);
         let (prologue, salt) = split_header(&extents.header).map_err(failed)?;
-        let opener = RandomOpener::new(&key, prologue, salt).map_err(failed)?;
+        let opener = RandomOpener::new(key.secret, prologue, salt).map_err(failed)?;
         opener
             .prologue()
-            .check_belongs_to(&context)
+            .check_belongs_to(key.context)
             .map_err(failed)?;
         let last = opener.last_chunk(extents.bytes).map_err(failed)?;
         self.write_range(&info, &opener, &extents, &last, range, out)
@@ -92,7 +106,7 @@ impl Archive {
             let part = clip(&range, begins, opened.len());
             written += part.len() as u64;
             out.write_all(&opened.expose()[part])
-                .map_err(super::get::cannot_write)?;
+                .map_err(cannot_write)?;
         }
         Ok(written)
     }

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use envelope::id::{FlowId, ObjectId};
-use envelope::segment::Trailer;
+use envelope::segment::{Entry, Trailer};
 
 use super::object::{ObjectInfo, UnfinishedObject};
 
@@ -19,8 +19,8 @@ pub(super) struct ReorderBuffer {
 
 #[derive(Debug)]
 enum Slot {
-    Open(Box<UnfinishedObject>),
-    Ended(Box<ObjectInfo>),
+    Open(UnfinishedObject),
+    Ended(ObjectInfo),
     /// Not to be listed.
     Passed,
 }
@@ -32,7 +32,7 @@ impl ReorderBuffer {
             let slot = self.slots.pop_front();
             self.front += 1;
             if let Some(Slot::Ended(info)) = slot {
-                return Some(*info);
+                return Some(info);
             }
         }
         None
@@ -42,6 +42,11 @@ impl ReorderBuffer {
         self.slots.is_empty()
     }
 
+    /// Whether the open objects must end before another object is added.
+    pub(super) fn is_full(&self) -> bool {
+        self.slots.len() >= WAITING_MAX
+    }
+
     pub(super) fn has_open(&self) -> bool {
         !self.open.is_empty()
     }
@@ -49,30 +54,50 @@ impl ReorderBuffer {
     pub(super) fn begin(&mut self, begun: UnfinishedObject) {
         let number = self.front + self.slots.len() as u64;
         self.open.insert(begun.info.object_id, number);
-        self.slots.push_back(Slot::Open(Box::new(begun)));
+        self.slots.push_back(Slot::Open(begun));
+    }
+
+    pub(super) fn push_ended(&mut self, info: ObjectInfo) {
+        self.slots.push_back(Slot::Ended(info));
+    }
+
+    /// Applies an entry to the open objects. A fragment has `length` object bytes in its segment.
+    pub(super) fn apply(&mut self, entry: &Entry<'_>, length: usize) {
+        match entry {
+            Entry::Fragment(fragment) => {
+                if !fragment.first {
+                    self.continues(&fragment.object, length);
+                }
+                if let Some(trailer) = fragment.trailer {
+                    self.end(&fragment.object, trailer);
+                }
+            }
+            Entry::FlowClosed(flow, _) => self.flow_closed(*flow),
+            Entry::FlowOpened(..) | Entry::Gap(..) | Entry::Mark(_) => {}
+        }
     }
 
     /// An object has so many sealed bytes more.
-    pub(super) fn continues(&mut self, object: &ObjectId, bytes: usize) {
+    fn continues(&mut self, object: &ObjectId, bytes: usize) {
         if let Some(Slot::Open(begun)) = self.slot(object) {
             begun.sealed_bytes += bytes as u64;
         }
     }
 
-    pub(super) fn end(&mut self, object: &ObjectId, trailer: Trailer) {
+    fn end(&mut self, object: &ObjectId, trailer: Trailer) {
         if let Some(slot) = self.slot(object)
             && let Slot::Open(begun) = slot
         {
             let mut info = begun.info.clone();
             info.bytes = trailer.plaintext_bytes;
             info.complete = trailer.complete;
-            *slot = Slot::Ended(Box::new(info));
+            *slot = Slot::Ended(info);
             self.open.remove(object);
         }
     }
 
     /// What of a flow has not ended when it closes was cut by an unclean stop.
-    pub(super) fn flow_closed(&mut self, flow: FlowId) {
+    fn flow_closed(&mut self, flow: FlowId) {
         let of_flow: Vec<ObjectId> = self
             .open
             .iter()
@@ -83,10 +108,10 @@ impl ReorderBuffer {
             if let Some(slot) = self.slot(&object)
                 && let Slot::Open(begun) = slot
             {
-                let info = begun.as_ref().clone().truncated();
+                let info = begun.clone().truncated();
                 let readable = info.bytes > 0;
                 *slot = if readable {
-                    Slot::Ended(Box::new(info))
+                    Slot::Ended(info)
                 } else {
                     Slot::Passed
                 };
@@ -118,3 +143,6 @@ impl ReorderBuffer {
             .get_mut(usize::try_from(number - self.front).ok()?)
     }
 }
+
+/// Most objects that wait for the end of an earlier one.
+pub(super) const WAITING_MAX: usize = 16_384;

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use envelope::segment::{IndexBuilder, Summary, segment_name};
 
+use super::item_reader::{ItemReader, Step};
 use super::location::ArchiveLocation;
-use super::segment_reader::{SegmentReader, Step};
+use super::runs::RunOrder;
 
 /// The result of reading a whole segment: its summary, index and any damage.
 #[derive(Debug)]
@@ -20,8 +21,8 @@ pub struct SegmentScan {
     pub damaged_at: Option<u64>,
 }
 
-/// Reads segment `sequence` of the archive in `dir`. `before` is what the segment before holds,
-/// where that is known.
+/// Reads segment `sequence` of the archive in `dir`. `before` is what the previous segment of its
+/// series holds, where that is known.
 ///
 /// # Errors
 ///
@@ -57,8 +58,9 @@ pub(super) fn survey_of_newest(
 /// A scan that can begin while its segment is still written.
 #[derive(Debug)]
 pub(crate) struct Scanner {
-    reader: SegmentReader,
+    reader: ItemReader,
     builder: IndexBuilder,
+    runs: RunOrder,
     damaged_at: Option<u64>,
     /// The end of what was read.
     position: u64,
@@ -72,9 +74,10 @@ impl Scanner {
     }
 
     fn of(files: &ArchiveLocation, sequence: u64, before: Option<&Summary>) -> io::Result<Self> {
-        let reader = SegmentReader::of(files.open(&segment_name(sequence))?)?;
+        let reader = ItemReader::of(files.open(&segment_name(sequence))?)?;
         Ok(Self {
-            builder: IndexBuilder::new(reader.header(), before),
+            builder: IndexBuilder::with_format(reader.header(), reader.format(), before),
+            runs: RunOrder::default(),
             reader,
             damaged_at: None,
             position: 0,
@@ -91,7 +94,11 @@ impl Scanner {
         match self.reader.step()? {
             Step::Entry(at) => {
                 let bytes = self.reader.entry_bytes();
-                self.builder.entry(at, bytes, &self.reader.entry());
+                let item = self.reader.item();
+                if self.runs.check(&item).is_err() {
+                    self.damaged_at = self.damaged_at.or(Some(at));
+                }
+                self.builder.item(at, bytes, &item);
                 self.position = at + bytes.len() as u64;
             }
             Step::Damaged(at) => {

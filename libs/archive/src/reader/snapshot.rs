@@ -4,20 +4,31 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::error::Result;
-use envelope::segment::{MerkleRoot, segment_name};
+use envelope::segment::{MerkleRoot, Series, segment_name};
 
 use super::Archive;
 use super::object::EntryPosition;
+use super::series::newest_of_each;
 
 /// What the readers of one snapshot share.
 #[derive(Debug)]
 pub(super) struct Snapshot {
-    /// Entries that begin here or later are not read.
-    pub(super) end: EntryPosition,
+    /// Entries that begin here or later in their series are not read, nor are other series.
+    ends: BTreeMap<Series, EntryPosition>,
     roots: Mutex<BTreeMap<u64, MerkleRoot>>,
 }
 
 impl Snapshot {
+    pub(super) fn end_of(&self, series: Series) -> Option<EntryPosition> {
+        self.ends.get(&series).copied()
+    }
+
+    /// Whether a segment had begun when the snapshot was taken.
+    pub(super) fn includes(&self, sequence: u64) -> bool {
+        let end = self.end_of(Series::of(sequence));
+        end.is_some_and(|end| sequence <= end.sequence)
+    }
+
     /// The roots of the segments that were read to their end without damage, by their numbers.
     pub(super) fn roots(&self) -> MutexGuard<'_, BTreeMap<u64, MerkleRoot>> {
         self.roots.lock().unwrap_or_else(PoisonError::into_inner)
@@ -26,30 +37,42 @@ impl Snapshot {
 
 impl Archive {
     /// Returns this archive without what is appended from now on: its lists of objects and gaps,
-    /// and the checks of structure, objects and ledger, all end at the same entry.
+    /// and the checks of structure, objects and ledger, all end at the same entries.
     ///
     /// # Errors
     ///
     /// `STORAGE` when the folder cannot be read.
     pub fn snapshot(&self) -> Result<Self> {
-        // A segment that cannot be opened is reported when it is read.
-        let end = self.files.segments()?.pop().and_then(|sequence| {
-            let file = self.files.open(&segment_name(sequence)).ok()?;
-            let offset = file.bytes().ok()?;
-            Some(EntryPosition { sequence, offset })
-        });
+        let mut ends = BTreeMap::new();
+        for (series, sequence) in newest_of_each(&self.files.segments()?) {
+            // A segment that cannot be opened is reported when it is read.
+            let file = self.files.open(&segment_name(sequence));
+            let offset = file.and_then(|it| it.bytes()).unwrap_or(UNKNOWN_LENGTH);
+            ends.insert(series, EntryPosition { sequence, offset });
+        }
+
         let roots = Mutex::default();
         Ok(Self {
             files: self.files.clone(),
-            snapshot: end.map(|end| Arc::new(Snapshot { end, roots })),
+            snapshot: Some(Arc::new(Snapshot { ends, roots })),
         })
     }
 
-    /// The number of a snapshot's last segment, and the length that it had. `None` for an archive
-    /// that is no snapshot, or had no last segment that could be opened.
+    /// For each series of a snapshot: the number of its last segment, and the length that it had,
+    /// if it could be opened. None for an archive that is no snapshot.
+    #[must_use]
+    pub fn snapshot_ends(&self) -> Vec<(u64, u64)> {
+        let ends = self.snapshot.iter().flat_map(|it| it.ends.values());
+        let known = ends.filter(|end| end.offset != UNKNOWN_LENGTH);
+        known.map(|end| (end.sequence, end.offset)).collect()
+    }
+
+    /// The first of [`snapshot_ends`](Self::snapshot_ends). An archive of format 1 has no other.
     #[must_use]
     pub fn snapshot_end(&self) -> Option<(u64, u64)> {
-        let end = self.snapshot.as_ref()?.end;
-        Some((end.sequence, end.offset))
+        self.snapshot_ends().first().copied()
     }
 }
+
+/// The length of a last segment that could not be opened: none of its entries is excluded.
+const UNKNOWN_LENGTH: u64 = u64::MAX;

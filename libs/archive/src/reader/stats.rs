@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use common::error::{Error, Result};
-use envelope::segment::{Summary, segment_name};
+use envelope::segment::Summary;
 
 use super::Archive;
-use super::deletions::{Deleted, Deletions, was_deleted};
+use super::deletions::was_deleted;
 use super::end::{check_end, hole};
-use super::entries::{FIRST_SEQUENCE, damaged};
 use super::index::Index;
-use super::location::unreadable;
 use super::scan::{survey_of, survey_of_newest};
+use super::series::SeriesListing;
 
 /// Counts of an archive's segments, objects and bytes, in total and by device.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,10 +65,23 @@ impl Archive {
     /// As `stats`.
     pub fn stats_and_damage(&self) -> Result<(Stats, Option<Error>)> {
         let mut stats = Stats::default();
+        let mut damage = None;
+        for listing in SeriesListing::all(&self.files)? {
+            damage = damage.or(self.count_series(&listing, &mut stats)?);
+        }
+
+        for deletion in self.deletions()? {
+            stats.deleted.add(&deletion?.summary);
+        }
+        Ok((stats, damage))
+    }
+
+    /// Adds the segments of a series to `stats`, and returns its first damage.
+    fn count_series(&self, listing: &SeriesListing, stats: &mut Stats) -> Result<Option<Error>> {
+        let segments = &listing.segments;
         let mut before = None;
-        let segments = self.files.segments()?;
-        let mut damage = self.first_hole(&segments)?;
-        for &sequence in &segments {
+        let mut damage = self.first_hole(listing)?;
+        for &sequence in segments {
             let is_newest = segments.last() == Some(&sequence);
             let (summary, damaged_at) = match self.summary((sequence, is_newest), before.as_ref()) {
                 Ok(found) => found,
@@ -77,7 +89,7 @@ impl Archive {
                 Err(error) => return Err(error),
             };
             if let Some(at) = damaged_at {
-                damage.get_or_insert(damaged(&self.files.path(&segment_name(sequence)), at));
+                damage.get_or_insert(self.files.damaged_segment(sequence, at));
             }
             stats.held.add(&summary);
             for share in &summary.devices {
@@ -87,16 +99,14 @@ impl Archive {
             }
             before = Some(summary);
         }
-        for deletion in Deletions::of(&self.files)? {
-            stats.deleted.add(&deletion?.summary);
-        }
-        Ok((stats, damage.or_else(|| check_end(&self.files).err())))
+        Ok(damage.or_else(|| check_end(&self.files, listing).err()))
     }
 
-    fn first_hole(&self, segments: &[u64]) -> Result<Option<Error>> {
-        let deleted = Deleted::read(&self.files)?;
+    fn first_hole(&self, listing: &SeriesListing) -> Result<Option<Error>> {
+        let segments = &listing.segments;
+        let deleted = listing.require_deleted(&self.files)?;
         let successors = segments.iter().map(|it| it.saturating_add(1));
-        let expected = std::iter::once(FIRST_SEQUENCE).chain(successors);
+        let expected = std::iter::once(listing.series.first()).chain(successors);
         let between = expected.zip(segments).map(|(from, to)| from..*to);
         let lost = between
             .filter(|it| !it.is_empty())
@@ -119,7 +129,7 @@ impl Archive {
             Some(index) => Ok((index.summary().clone(), None)),
             None => survey(&self.files, sequence, before).map(|it| (it.summary, it.damaged_at)),
         };
-        read().map_err(|error| unreadable(&self.files.path(&segment_name(sequence)), error))
+        read().map_err(|error| self.files.unreadable_segment(sequence, error))
     }
 }
 

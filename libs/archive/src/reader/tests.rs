@@ -1,5 +1,10 @@
-//! Opening what is no archive, or one that this version cannot read. Objects are tested where they
-//! are written, in the gateway.
+//! Opening what is no archive, or one that this version cannot read. The modules read archives that
+//! are made entry by entry; what a gateway writes is tested with the writer.
+
+mod fixture;
+mod keys;
+mod records;
+mod series;
 
 use std::fs;
 use std::path::Path;
@@ -7,11 +12,13 @@ use std::path::Path;
 use common::reason::Reason;
 use envelope::id::{FlowId, SegmentId};
 use envelope::segment::{
-    Entry, Gap, GapCause, Range, SegmentHeader, append, segment_name, side_car_name,
+    Entry, Gap, GapCause, Item, Range, SEGMENT_HEADER_BYTES, SegmentHeader, append, segment_name,
+    side_car_name,
 };
 
 use super::entries::EntryIterator;
 use super::location::ArchiveLocation;
+use super::object::EntryPosition;
 use super::{Archive, Filter, GapInfo};
 
 fn gap(number: u64) -> GapInfo {
@@ -97,7 +104,10 @@ fn the_data_directory_of_ward_up_has_its_archive_inside() {
 /// The first entry of segment 1, and a walk from there.
 fn walk_from_first(dir: &Path) -> EntryIterator {
     let files = ArchiveLocation::in_dir(dir);
-    let position = EntryIterator::new(&files).unwrap().step().unwrap().unwrap();
+    let position = EntryPosition {
+        sequence: 1,
+        offset: SEGMENT_HEADER_BYTES as u64,
+    };
     let mut walk = EntryIterator::from(&files, position).unwrap();
     assert_eq!(walk.step().unwrap(), Some(position));
     walk
@@ -132,7 +142,7 @@ fn entries_written_during_a_read_follow_in_order() {
     fs::write(dir.path().join(segment_name(2)), segment(&[gap(3)])).unwrap();
     let mut seen = Vec::new();
     while let Some(position) = walk.step().unwrap() {
-        let Entry::Gap(_, gap) = walk.entry() else {
+        let Item::Entry(Entry::Gap(_, gap)) = walk.item() else {
             panic!("only gaps were written");
         };
         seen.push((position.sequence, gap.from_ms));
@@ -144,7 +154,7 @@ fn entries_written_during_a_read_follow_in_order() {
 fn a_segment_of_a_newer_version_says_so() {
     let dir = tempfile::tempdir().unwrap();
     let mut bytes = segment(&[gap(1)]);
-    bytes[4] = 2;
+    bytes[4] = 3;
     fs::write(dir.path().join(segment_name(1)), bytes).unwrap();
     let archive = Archive::open(dir.path()).unwrap();
     let error = archive

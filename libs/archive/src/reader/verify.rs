@@ -1,20 +1,21 @@
 //! Checks that every object of an archive opens, with keys from the KMS.
 
-use std::collections::HashMap;
 use std::io;
 
 use common::error::{Error, Result};
-use common::reason::Reason;
-use envelope::context::EncryptionContext;
 use envelope::id::ObjectId;
-use envelope::secret::SecretKey;
 
 use super::Archive;
-use super::keys::DataKeySource;
+use super::key_cache::KeyCache;
+use super::keys::{DataKeySource, is_withheld};
+use super::list::SeriesObjects;
 use super::location::is_unanswered;
+use super::merge::SeriesList;
 use super::object::{Filter, ObjectInfo};
+use super::object_reader::ObjectReader;
+use super::query::Query;
 use super::side_cars::SideCars;
-use super::verify_pass::Pass;
+use super::verify_pass::{Pass, Progress};
 use super::verify_structure::StructureReport;
 
 /// What a check with keys found.
@@ -56,22 +57,6 @@ pub const FAILURES_MAX: usize = 1_000;
 /// Data keys that a check caches at a time: twice as many as begin in a segment.
 const KEYS_MAX: usize = 16_384;
 
-/// Reasons for which the KMS does not provide a key that it could open.
-const WITHHELD: &[Reason] = &[
-    Reason::Denied,
-    Reason::KeyDisabled,
-    Reason::VersionDisabled,
-    Reason::VersionTooOld,
-    Reason::DeviceRevoked,
-];
-
-/// Reasons that concern the wrapped key that was sent; all others concern the KMS or the caller.
-const OF_THE_WRAPPED_KEY: &[Reason] = &[
-    Reason::OpenFailed,
-    Reason::KeyNotFound,
-    Reason::InvalidArgument,
-];
-
 impl Archive {
     /// Opens every object that `filter` selects, and counts.
     ///
@@ -80,9 +65,10 @@ impl Archive {
     /// `STORAGE` when the folder cannot be read. When the KMS does not answer, the check stops, and
     /// the report has the reason.
     pub async fn verify(&self, filter: Filter, keys: &impl DataKeySource) -> Result<VerifyReport> {
-        let mut report = self
-            .verify_objects(filter, keys, None, |_, _| false)
-            .await?;
+        let mut verifier = Verifier::new(self, filter, keys, explains_nothing);
+        verifier.check_listed(None).await?;
+
+        let mut report = verifier.report;
         report.gaps = self.gaps()?.filter(Result::is_ok).count() as u64;
         Ok(report)
     }
@@ -100,106 +86,174 @@ impl Archive {
         is_explained: impl FnMut(&ObjectInfo, &Error) -> bool,
     ) -> Result<(StructureReport, VerifyReport)> {
         let mut pass = Pass::new(self)?;
-        let report = self.verify_objects(Filter::default(), keys, Some(&mut pass), is_explained);
-        let mut report = report.await?;
+        let mut verifier = Verifier::new(self, Filter::default(), keys, is_explained);
+        verifier.check_listed(Some(&mut pass)).await?;
+        verifier.advance(&mut pass, None).await?;
+
         let structure = pass.finish()?;
+        let mut report = verifier.report;
         report.gaps = structure.gaps;
         Ok((structure, report))
     }
+}
 
-    async fn verify_objects(
-        &self,
-        filter: Filter,
-        keys: &impl DataKeySource,
-        mut pass: Option<&mut Pass>,
-        mut is_explained: impl FnMut(&ObjectInfo, &Error) -> bool,
-    ) -> Result<VerifyReport> {
-        let mut report = VerifyReport::default();
-        let mut at_hand = VerifyCache {
-            side_cars: SideCars::new(&self.files),
-            answers: HashMap::new(),
+fn explains_nothing(_: &ObjectInfo, _: &Error) -> bool {
+    false
+}
+
+/// One check with keys.
+struct Verifier<'a, K, E> {
+    archive: &'a Archive,
+    query: Query,
+    source: &'a K,
+    is_explained: E,
+    keys: KeyCache,
+    reader: ObjectReader,
+    report: VerifyReport,
+}
+
+impl<'a, K, E> Verifier<'a, K, E>
+where
+    K: DataKeySource,
+    E: FnMut(&ObjectInfo, &Error) -> bool,
+{
+    fn new(archive: &'a Archive, filter: Filter, source: &'a K, is_explained: E) -> Self {
+        Self {
+            archive,
+            query: filter.into(),
+            source,
+            is_explained,
+            keys: KeyCache::new(SideCars::strict(&archive.files)),
+            reader: ObjectReader::new(&archive.files),
+            report: VerifyReport::default(),
+        }
+    }
+
+    /// Checks what a reader would list, series by series. A pass meets the records by itself.
+    async fn check_listed(&mut self, mut pass: Option<&mut Pass>) -> Result<()> {
+        let lists_records = pass.is_none();
+        let lists = SeriesObjects::all(self.archive, &self.query)?;
+        for mut objects in lists {
+            while self.report.stopped.is_none() {
+                let next = objects.next_where(|_, _| lists_records);
+                match (next, pass.as_deref_mut()) {
+                    (Ok(Some(info)), Some(pass)) => self.check_in(pass, &info).await?,
+                    (Ok(Some(info)), None) => self.check_alone(&info).await,
+                    (Ok(None), _) => break,
+                    (Err(error), _) => self.report.count_unchecked(None, error.into()),
+                }
+            }
+
+            while self.report.stopped.is_none()
+                && let Some(error) = objects.next_late_error()
+            {
+                self.report.count_unchecked(None, error.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts an object in fragments, by `pass` if it opens there.
+    async fn check_in(&mut self, pass: &mut Pass, info: &ObjectInfo) -> Result<()> {
+        self.advance(pass, Some(info)).await?;
+        match pass.take_opened(info) {
+            Some(bytes) => self.report.count_opened(bytes),
+            None if self.report.stopped.is_some() => {}
+            None => self.check_alone(info).await,
+        }
+        Ok(())
+    }
+
+    /// Moves the pass to the end of `object`, or of the archive, and counts the records it meets.
+    async fn advance(&mut self, pass: &mut Pass, object: Option<&ObjectInfo>) -> Result<()> {
+        while self.report.stopped.is_none() && !object.is_some_and(|it| pass.has_passed(it)) {
+            let progress = pass.step()?;
+            match progress {
+                Progress::Continued => {}
+                Progress::NeedsKey => self.supply_key(pass).await,
+                Progress::OpenedRecord { bytes } => self.report.count_opened(bytes),
+                Progress::UnopenedRecord(mut info) => {
+                    info.key_version = self.keys.side_cars.key_version(&info).unwrap_or(None);
+                    self.check_alone(&info).await;
+                }
+                Progress::Ended => break,
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the pass open the object or run that begins at its entry. A missing or refused key is
+    /// reported later, for each object that needs it.
+    async fn supply_key(&mut self, pass: &mut Pass) {
+        let Some(begun) = pass.begun() else {
+            return;
         };
-        for object in self.list(filter)? {
-            let (id, checked) = match object {
-                Err(error) => (None, Err(error.into())),
-                Ok(info) => {
-                    let checked = match pass.as_deref_mut() {
-                        Some(pass) => self.check_in(pass, &info, keys, &mut at_hand).await?,
-                        None => self.check(&info, keys, &mut at_hand).await,
-                    };
-                    if matches!(checked, Err(Unchecked::Damaged(_)))
-                        && at_hand.side_cars.are_deleted(info.position.sequence)
-                    {
-                        continue;
-                    }
-                    if let Err(Unchecked::Damaged(error)) = &checked
-                        && is_explained(&info, error)
-                    {
-                        report.failed += 1;
-                        continue;
-                    }
-                    (Some(info.object_id), checked)
-                }
-            };
-            match checked {
-                Ok(None) => report.truncated += 1,
-                Ok(Some(bytes)) => {
-                    report.opened += 1;
-                    report.bytes += bytes;
-                }
-                Err(Unchecked::Damaged(error)) => report.fail(id, error),
-                Err(Unchecked::Withheld(why)) => {
-                    report.withheld += 1;
-                    report.withheld_why.get_or_insert(why);
-                }
-                Err(Unchecked::Unavailable(why)) => {
-                    report.stopped = Some(why);
-                    break;
+
+        let fetched = self.fetch_key(begun).await;
+        match fetched {
+            Ok(()) => {
+                if let Ok(key) = self.keys.get(begun) {
+                    pass.begin(key);
                 }
             }
+            Err(Unchecked::Unavailable(why)) => self.report.stopped = Some(why),
+            Err(Unchecked::Damaged(_) | Unchecked::Withheld(_)) => {}
         }
-        Ok(report)
     }
 
-    /// As [`check`](Self::check), by `pass` if the object opens there. The outer error ends the
-    /// pass.
-    async fn check_in(
-        &self,
-        pass: &mut Pass,
-        info: &ObjectInfo,
-        keys: &impl DataKeySource,
-        at_hand: &mut VerifyCache,
-    ) -> Result<Result<Option<u64>, Unchecked>> {
-        while let Some(begun) = pass.advance(info)? {
-            match at_hand.data_key(begun, keys).await {
-                Ok((context, key)) => pass.begin(key, &context),
-                Err(unavailable @ Unchecked::Unavailable(_)) => return Ok(Err(unavailable)),
-                // It is reported when that object is listed.
-                Err(Unchecked::Damaged(_) | Unchecked::Withheld(_)) => {}
+    /// Reads one object by itself, and counts it.
+    async fn check_alone(&mut self, info: &ObjectInfo) {
+        let fetched = self.fetch_key(info).await;
+        let Err(unchecked) = fetched.and_then(|()| self.open(info)) else {
+            return;
+        };
+
+        if let Unchecked::Damaged(error) = &unchecked {
+            if self.keys.side_cars.are_deleted(info.position.sequence) {
+                return;
+            }
+            if (self.is_explained)(info, error) {
+                self.report.failed += 1;
+                return;
             }
         }
-        Ok(match pass.take_opened(info) {
-            Some(bytes) => Ok(Some(bytes)),
-            None => self.check(info, keys, at_hand).await,
-        })
+        self.report.count_unchecked(Some(info.object_id), unchecked);
     }
 
-    /// Opens one object and answers its bytes; `None` for one that lacks its end and whose chunks
-    /// opened.
-    async fn check(
-        &self,
-        info: &ObjectInfo,
-        keys: &impl DataKeySource,
-        at_hand: &mut VerifyCache,
-    ) -> Result<Option<u64>, Unchecked> {
-        let (context, key) = at_hand.data_key(info, keys).await?;
+    /// Counts an object if it opens.
+    fn open(&mut self, info: &ObjectInfo) -> Result<(), Unchecked> {
+        let key = self.keys.get(info).map_err(Unchecked::of_refusal)?;
         let mut count = Count(0);
-        match self.open_object(info, &context, key, &mut count) {
-            Ok(opened) => Ok(Some(opened.bytes)),
+        match self.reader.open(info, key, &mut count) {
+            Ok(opened) => self.report.count_opened(opened.bytes),
             // It ends as listed: with its last whole chunk.
-            Err(_) if info.truncated && count.0 == info.bytes => Ok(None),
-            Err(error) => Err(error.into()),
+            Err(_) if info.truncated && count.0 == info.bytes => self.report.truncated += 1,
+            Err(error) => return Err(error.into()),
         }
+        Ok(())
+    }
+
+    /// Gets the KMS's answer for a data key as the object's own side-car has it. So a key that was
+    /// changed in one of several side-cars is found, and a refused one is not requested again.
+    async fn fetch_key(&mut self, info: &ObjectInfo) -> Result<(), Unchecked> {
+        if self.keys.request_for(info)?.is_none() {
+            return Ok(());
+        }
+        if self.keys.count() >= KEYS_MAX {
+            self.keys.clear();
+        }
+        self.keys.remove(&info.data_key_id);
+
+        let requests = self
+            .keys
+            .requests_from(info, self.query.device.as_deref())?;
+        let fetched = self.keys.fetch(self.source, &requests).await;
+
+        // A quota may end within the batch. The check continues while it has keys.
+        if self.keys.is_open(&info.data_key_id) {
+            return Ok(());
+        }
+        fetched.map_err(Unchecked::Unavailable)
     }
 }
 
@@ -225,15 +279,12 @@ impl From<Error> for Unchecked {
 }
 
 impl Unchecked {
-    /// Judges what the KMS answered for a data key.
-    fn by_kms(error: Error) -> Self {
-        let reason = error.reason();
-        if WITHHELD.contains(&reason) {
+    /// Judges why the KMS has refused one data key.
+    fn of_refusal(error: Error) -> Self {
+        if is_withheld(&error) {
             Self::Withheld(error)
-        } else if OF_THE_WRAPPED_KEY.contains(&reason) {
-            Self::Damaged(error)
         } else {
-            Self::Unavailable(error)
+            Self::Damaged(error)
         }
     }
 }
@@ -245,46 +296,24 @@ impl VerifyReport {
         self.failed == 0 && self.withheld == 0 && self.stopped.is_none()
     }
 
-    fn fail(&mut self, object: Option<ObjectId>, error: Error) {
-        self.failed += 1;
-        if self.failures.len() < FAILURES_MAX {
-            self.failures.push(VerifyFailure { object, error });
-        }
+    fn count_opened(&mut self, bytes: u64) {
+        self.opened += 1;
+        self.bytes += bytes;
     }
-}
 
-/// What a check caches from object to object.
-struct VerifyCache {
-    side_cars: SideCars,
-    /// What the KMS has answered, by wrapped key and encoded context. So a key that was changed in
-    /// one of several side-cars is found.
-    answers: HashMap<(Vec<u8>, Vec<u8>), Result<SecretKey>>,
-}
-
-impl VerifyCache {
-    /// The data key of an object, and its context. A key that was refused is not requested again.
-    async fn data_key(
-        &mut self,
-        info: &ObjectInfo,
-        keys: &impl DataKeySource,
-    ) -> Result<(EncryptionContext, &SecretKey), Unchecked> {
-        let wrapped = Archive::wrapped_in(&mut self.side_cars, info)?;
-        let request = (wrapped.bytes, wrapped.context.encode());
-        if !self.answers.contains_key(&request) {
-            let (_, answer) = Archive::data_key_in(&mut self.side_cars, info, keys).await?;
-            let answer = match answer.map_err(Unchecked::by_kms) {
-                Ok(key) => Ok(key),
-                Err(Unchecked::Damaged(why) | Unchecked::Withheld(why)) => Err(why),
-                Err(unavailable @ Unchecked::Unavailable(_)) => return Err(unavailable),
-            };
-            if self.answers.len() >= KEYS_MAX {
-                self.answers.clear();
+    fn count_unchecked(&mut self, object: Option<ObjectId>, unchecked: Unchecked) {
+        match unchecked {
+            Unchecked::Damaged(error) => {
+                self.failed += 1;
+                if self.failures.len() < FAILURES_MAX {
+                    self.failures.push(VerifyFailure { object, error });
+                }
             }
-            self.answers.insert(request.clone(), answer);
-        }
-        match &self.answers[&request] {
-            Ok(key) => Ok((wrapped.context, key)),
-            Err(why) => Err(Unchecked::by_kms(why.reworded(why.message()))),
+            Unchecked::Withheld(why) => {
+                self.withheld += 1;
+                self.withheld_why.get_or_insert(why);
+            }
+            Unchecked::Unavailable(why) => self.stopped = Some(why),
         }
     }
 }

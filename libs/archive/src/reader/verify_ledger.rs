@@ -6,7 +6,7 @@ use std::io;
 
 use common::error::Result;
 use envelope::id::{ArchiveId, SegmentId};
-use envelope::segment::{LedgerChain, LedgerEntry, LedgerEvent, MerkleRoot, segment_name};
+use envelope::segment::{LedgerChain, LedgerEntry, LedgerEvent, MerkleRoot, Series, segment_name};
 
 use super::Archive;
 use super::deletions::Deletions;
@@ -33,7 +33,7 @@ pub struct LedgerReport {
     /// Segments that are missing and deleted by the ledger alone: the cluster does not have that
     /// entry. A gateway sends it within a second or so; see [`Archive::excuse_deleted`].
     pub untold: Vec<u64>,
-    /// Segments that were never closed here, although later ones were.
+    /// Segments that were never closed here, although later ones of their series were.
     pub foreign: Vec<u64>,
     /// Segments that are recorded as deleted, and the ledger does not know of it.
     pub forged: Vec<u64>,
@@ -140,8 +140,8 @@ impl Archive {
         Ok(Some(found))
     }
 
-    /// The newest segments, which the ledger does not have yet: nothing shows where they should
-    /// end. None where there is no ledger.
+    /// The newest segments of each series, which the ledger does not have yet: nothing shows where
+    /// they should end. None where there is no ledger.
     ///
     /// # Errors
     ///
@@ -150,10 +150,9 @@ impl Archive {
         let Some(ledger) = Ledger::of(&self.files)? else {
             return Ok(Vec::new());
         };
-        let closed = LedgerContent::read(ledger, None)?.segments;
-        let last = closed.last_key_value().map(|(last, _)| *last);
+        let content = LedgerContent::read(ledger, None)?;
         let mut segments = self.files.segments()?;
-        segments.retain(|sequence| last.is_none_or(|last| *sequence > last));
+        segments.retain(|sequence| content.ends_before(*sequence));
         Ok(segments)
     }
 
@@ -201,10 +200,10 @@ impl Archive {
     /// Compares what is here. Whatever is gone is missing, until it is known why.
     fn compare_segments(&self, content: &LedgerContent, found: &mut LedgerReport) -> Result<()> {
         let here = self.files.segments()?;
-        let last = content.segments.last_key_value().map(|(last, _)| *last);
-        let newest = self.snapshot_end().map_or(u64::MAX, |(newest, _)| newest);
+        let snapshot = self.snapshot.as_ref();
+        let is_included = |sequence: u64| snapshot.is_none_or(|it| it.includes(sequence));
         // Later ones are not read, but must be here if the ledger has them.
-        for sequence in here.iter().filter(|it| **it <= newest) {
+        for sequence in here.iter().filter(|it| is_included(**it)) {
             match content.segments.get(sequence) {
                 Some(closed) if self.was_read_as(*sequence, &closed.root) => found.good += 1,
                 Some(closed) => match self.root(*sequence)? {
@@ -213,7 +212,7 @@ impl Archive {
                     Root::Removed => found.missing.push(*sequence),
                 },
                 // It is still written, or was closed a moment ago.
-                None if last.is_none_or(|last| *sequence > last) => {}
+                None if content.ends_before(*sequence) => {}
                 None => found.foreign.push(*sequence),
             }
         }
@@ -294,6 +293,12 @@ impl LedgerContent {
         if entry.event == LedgerEvent::Deleted && known.segment_id == entry.segment_id {
             known.deleted.get_or_insert(number);
         }
+    }
+
+    /// Whether it has neither this segment nor a later one of its series.
+    fn ends_before(&self, sequence: u64) -> bool {
+        let next = self.segments.range(sequence..).next();
+        next.is_none_or(|(next, _)| Series::of(*next) != Series::of(sequence))
     }
 
     fn compare(&self, anchor: Option<LedgerChain>) -> Anchor {

@@ -5,26 +5,48 @@
 use std::collections::HashMap;
 
 use common::error::Result;
-use envelope::context::EncryptionContext;
 use envelope::id::{DataKeyId, FlowId, ObjectId};
 use envelope::object::Opener;
-use envelope::secret::{SecretKey, SecretVec};
-use envelope::segment::Entry;
+use envelope::secret::SecretVec;
+use envelope::segment::{Entry, Item, RunOpener};
 
 use super::Archive;
-use super::get::start;
+use super::fragments::start;
+use super::key_cache::DataKey;
 use super::object::{EntryPosition, ObjectInfo};
+use super::runs::{SlotMap, TimeFormatter};
 use super::verify_structure::{StructureCheck, StructureReport};
 
 /// One pass over the entries of an archive.
 pub(super) struct Pass {
     structure: StructureCheck,
     reached: Option<EntryPosition>,
+    objects: FragmentedObjects,
+    /// The runs of the segment whose keys fit.
+    runs: SlotMap<RunOpener>,
+    times: TimeFormatter,
+    /// Empty between calls.
+    plaintext: SecretVec,
+}
+
+/// What a step has done.
+pub(super) enum Progress {
+    Continued,
+    /// An object or a run begins. Unless [`Pass::begin`] follows, it is not opened.
+    NeedsKey,
+    OpenedRecord {
+        bytes: u64,
+    },
+    UnopenedRecord(Box<ObjectInfo>),
+    Ended,
+}
+
+#[derive(Default)]
+struct FragmentedObjects {
     /// Objects whose fragments have opened so far.
     open: HashMap<ObjectId, (Beginning, Opener)>,
     /// Objects that have opened in full, with their lengths, until they are taken.
     opened: HashMap<ObjectId, (Beginning, u64)>,
-    plaintext: SecretVec,
 }
 
 /// What a reader opens a listed object by. The list has it from the index, the pass from the
@@ -51,44 +73,84 @@ impl Pass {
         Ok(Self {
             structure: StructureCheck::new(archive)?,
             reached: None,
-            open: HashMap::new(),
-            opened: HashMap::new(),
+            objects: FragmentedObjects::default(),
+            runs: SlotMap::default(),
+            times: TimeFormatter::default(),
             plaintext: SecretVec::new(),
         })
     }
 
-    /// Reads on towards the end of `object`; `None` once it is there. It stops at each object that
-    /// begins, and returns it: unless [`begin`](Self::begin) follows, that one is not opened.
-    pub(super) fn advance(&mut self, object: &ObjectInfo) -> Result<Option<&ObjectInfo>> {
-        while self.reached < Some(object.position) || self.open.contains_key(&object.object_id) {
-            let Some(position) = self.structure.step()? else {
-                break;
-            };
-            self.reached = Some(position);
-            let begun = self.structure.begun();
-            if begun.is_some_and(|it| !self.open.contains_key(&it.object_id)) {
-                return Ok(self.structure.begun());
-            }
-            self.continue_open();
-        }
-        Ok(None)
+    /// Whether further steps would not open `object`.
+    pub(super) fn has_passed(&self, object: &ObjectInfo) -> bool {
+        self.reached >= Some(object.position) && !self.objects.is_open(object)
     }
 
-    /// Opens the first fragment of the object that [`advance`](Self::advance) has returned.
-    pub(super) fn begin(&mut self, key: &SecretKey, context: &EncryptionContext) {
-        if let Some(info) = self.structure.begun()
-            && let Entry::Fragment(fragment) = self.structure.entry()
-            && let Ok(opener) = start(key, context, fragment.bytes, &mut self.plaintext)
-        {
-            self.open
-                .insert(fragment.object, (Beginning::of(info), opener));
+    /// Checks the next entry, and opens it if its key is known.
+    pub(super) fn step(&mut self) -> Result<Progress> {
+        let Some(position) = self.structure.step()? else {
+            return Ok(Progress::Ended);
+        };
+        self.reached = Some(position);
+
+        let begins_object = self.begun().is_some_and(|it| !self.objects.is_open(it));
+        let progress = match self.structure.item() {
+            Item::Entry(_) if begins_object => Progress::NeedsKey,
+            Item::Entry(entry) => {
+                self.objects.update(&entry, &mut self.plaintext);
+                self.objects.end(&entry, &mut self.plaintext);
+                Progress::Continued
+            }
+            Item::Run(header) => {
+                self.runs.set(header.slot, None);
+                Progress::NeedsKey
+            }
+            Item::Record(record) => {
+                let opener = self.runs.get(record.slot);
+                if opener.is_some_and(|it| it.open(&record, &mut self.plaintext).is_ok()) {
+                    let bytes = record.plaintext_bytes as u64;
+                    Progress::OpenedRecord { bytes }
+                } else {
+                    let run = self.structure.run(record.slot);
+                    let info = run.describe(&record, position, &mut self.times);
+                    Progress::UnopenedRecord(Box::new(info))
+                }
+            }
+        };
+
+        self.plaintext.clear();
+        Ok(progress)
+    }
+
+    /// The object or run that begins with the last entry.
+    pub(super) fn begun(&self) -> Option<&ObjectInfo> {
+        self.structure.begun()
+    }
+
+    /// Opens the first fragment or the run for which the last step needs a key.
+    pub(super) fn begin(&mut self, key: DataKey<'_>) {
+        match self.structure.item() {
+            Item::Entry(entry) => {
+                if let Some(info) = self.structure.begun()
+                    && let Entry::Fragment(fragment) = &entry
+                    && let Ok(opener) = start(key, fragment.bytes, &mut self.plaintext)
+                {
+                    let begun = (Beginning::of(info), opener);
+                    self.objects.open.insert(fragment.object, begun);
+                }
+                self.objects.end(&entry, &mut self.plaintext);
+                self.plaintext.clear();
+            }
+            Item::Run(header) => {
+                let opener = RunOpener::new(key.secret, key.context, &header);
+                self.runs.set(header.slot, opener.ok());
+            }
+            Item::Record(_) => {}
         }
-        self.end_entry();
     }
 
     /// The length of an object that has opened in full, and begins as it is listed.
     pub(super) fn take_opened(&mut self, object: &ObjectInfo) -> Option<u64> {
-        let (beginning, bytes) = self.opened.remove(&object.object_id)?;
+        let (beginning, bytes) = self.objects.opened.remove(&object.object_id)?;
         (beginning == Beginning::of(object)).then_some(bytes)
     }
 
@@ -96,33 +158,41 @@ impl Pass {
     pub(super) fn finish(self) -> Result<StructureReport> {
         self.structure.finish()
     }
+}
+
+impl FragmentedObjects {
+    fn is_open(&self, object: &ObjectInfo) -> bool {
+        self.open.contains_key(&object.object_id)
+    }
 
     /// Applies an entry that begins no object to those that are open.
-    fn continue_open(&mut self) {
-        match self.structure.entry() {
+    fn update(&mut self, entry: &Entry<'_>, plaintext: &mut SecretVec) {
+        match entry {
             Entry::Fragment(fragment) => {
                 if let Some((_, opener)) = self.open.get_mut(&fragment.object)
-                    && opener.update(fragment.bytes, &mut self.plaintext).is_err()
+                    && opener.update(fragment.bytes, plaintext).is_err()
                 {
                     self.open.remove(&fragment.object);
                 }
             }
-            Entry::FlowClosed(flow, _) => self.open.retain(|_, (it, _)| it.flow != flow),
+            Entry::FlowClosed(flow, _) => self.open.retain(|_, (it, _)| it.flow != *flow),
             Entry::FlowOpened(..) | Entry::Gap(..) | Entry::Mark(_) => {}
         }
-        self.end_entry();
     }
 
-    /// Ends the object whose last fragment the entry is, and wipes the plaintext.
-    fn end_entry(&mut self) {
-        if let Entry::Fragment(fragment) = self.structure.entry()
+    /// Ends the object whose last fragment the entry is.
+    fn end(&mut self, entry: &Entry<'_>, plaintext: &mut SecretVec) {
+        if let Entry::Fragment(fragment) = entry
             && let Some(trailer) = fragment.trailer
             && let Some((beginning, opener)) = self.open.remove(&fragment.object)
-            && let Ok(bytes) = opener.finish(&mut self.plaintext)
+            && let Ok(bytes) = opener.finish(plaintext)
             && bytes == trailer.plaintext_bytes
+            && self.opened.len() < OPENED_MAX
         {
             self.opened.insert(fragment.object, (beginning, bytes));
         }
-        self.plaintext.clear();
     }
 }
+
+/// Most objects that wait to be taken behind one that ends late. Further ones are read again.
+const OPENED_MAX: usize = 100_000;

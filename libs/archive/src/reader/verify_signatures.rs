@@ -10,13 +10,14 @@ use common::error::Result;
 use common::reason::Reason;
 use common::signature::{KeyType, PublicKey};
 use envelope::id::KeyVersion;
-use envelope::segment::{SegmentStatement, SignedStatement, signature_name};
+use envelope::segment::{SegmentStatement, Series, SignedStatement, signature_name};
 use envelope::signature::{Algorithm, verify};
 
 use super::Archive;
 use super::deletions::was_deleted;
 use super::location::unreadable;
 use super::scan::survey_of;
+use super::series::newest_of_each;
 
 /// The source of the public keys. The caller determines which key is expected, never the signature.
 pub trait PublicKeySource {
@@ -54,8 +55,9 @@ impl SignatureReport {
 }
 
 impl Archive {
-    /// Reads every closed segment and compares it with what was signed of it. The newest one of a
-    /// folder may still be written and is passed by; that of a store may not be signed yet.
+    /// Reads every closed segment and compares it with what was signed of it. In a folder, the
+    /// newest one of each series may still be written and is skipped; in a store it may not be
+    /// signed yet.
     ///
     /// # Errors
     ///
@@ -65,12 +67,14 @@ impl Archive {
         let mut found = SignatureReport::default();
         let primary = keys.public_key(None).await?;
         let mut known = BTreeMap::from([(primary.key_version, Some(primary))]);
-        let mut closed = self.files.segments()?;
-        let newest = closed.last().copied();
-        if self.files.dir().is_some() {
-            closed.pop();
-        }
-        for sequence in closed {
+        let segments = self.files.segments()?;
+        let newest = newest_of_each(&segments);
+        for sequence in segments {
+            let is_newest = newest.get(&Series::of(sequence)) == Some(&sequence);
+            if is_newest && self.files.dir().is_some() {
+                continue;
+            }
+
             let checked = self.check_signature(sequence, keys, &mut known).await;
             // The gateway may have deleted it since the folder was listed.
             if !matches!(checked, Ok(Checked::Good)) && was_deleted(&self.files, sequence)? {
@@ -78,7 +82,7 @@ impl Archive {
             }
             match checked? {
                 Checked::Good => found.good += 1,
-                Checked::Missing if Some(sequence) == newest => {}
+                Checked::Missing if is_newest => {}
                 Checked::Missing => found.missing.push(sequence),
                 Checked::Wrong => found.wrong.push(sequence),
             }

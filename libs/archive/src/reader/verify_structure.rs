@@ -1,16 +1,21 @@
 //! Checks an archive without keys: checksums, beginnings and ends, side-cars.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use common::error::Result;
 use envelope::id::{FlowId, ObjectId};
-use envelope::segment::{Entry, Fragment, GapCause, Range, UNKNOWN_OFFSET};
+use envelope::segment::{
+    Entry, Fragment, GapCause, Item, Range, RunHeader, RunRecord, UNKNOWN_OFFSET,
+};
 
 use super::Archive;
 use super::deletions::Deleted;
 use super::entries::EntryIterator;
-use super::location::is_unanswered;
+use super::location::unless_damaged;
 use super::object::{Direction, EntryPosition, ObjectInfo, UnfinishedObject};
+use super::query::Query;
+use super::runs::{RunInfo, SlotMap};
+use super::segment_walk::Depth;
 use super::side_cars::SideCars;
 
 /// What a check without keys found.
@@ -18,17 +23,17 @@ use super::side_cars::SideCars;
 pub struct StructureReport {
     /// Entries with the right checksum.
     pub entries: u64,
-    /// The number of objects whose first and last fragments were both found.
+    /// The number of records, and of objects whose first and last fragments were both found.
     pub objects: u64,
     /// Objects that lack their end because the gateway was stopped in them.
     pub truncated: u64,
     /// Objects that are still open.
     pub open: u64,
-    /// Fragments of objects that do not begin in this archive.
+    /// Fragments of objects that do not begin in this archive, and records without their run.
     pub orphans: u64,
     /// Objects whose data key is in no side-car.
     pub keyless: u64,
-    /// Places that could not be read.
+    /// Unreadable places, repeated records, and indexes that differ from their segments.
     pub damaged: u64,
     /// Places where the objects and gaps of a flow's direction do not join, or not up to its end.
     pub uncovered: u64,
@@ -48,7 +53,8 @@ impl StructureReport {
 
 impl Archive {
     /// Checks every checksum, that each object has its beginning and its data key, that no segment
-    /// is missing between others, and that the objects and gaps of each flow are all its bytes.
+    /// is missing between others, that the objects and gaps of each flow are all its bytes, and
+    /// that each index lists what its segment has.
     ///
     /// # Errors
     ///
@@ -60,67 +66,78 @@ impl Archive {
 
 /// The check without keys, entry by entry.
 pub(super) struct StructureCheck {
-    walk: EntryIterator,
+    /// One for each series that has not ended.
+    walks: VecDeque<EntryIterator>,
     check: Check,
 }
 
 impl StructureCheck {
     pub(super) fn new(archive: &Archive) -> Result<Self> {
-        let walk = EntryIterator::new(&archive.files)?.until(archive.snapshot.clone());
+        let walks = archive
+            .walks(Depth::Verification, &Query::default())?
+            .into();
         let check = Check {
             found: StructureReport::default(),
             open: HashMap::new(),
             flows: HashMap::new(),
             cut: HashSet::new(),
-            side_cars: SideCars::new(&archive.files),
+            side_cars: SideCars::strict(&archive.files),
+            runs: SlotMap::default(),
             begun: None,
         };
-        Ok(Self { walk, check })
+        Ok(Self { walks, check })
     }
 
     /// Checks the next entry that can be read; `None` at the end.
     pub(super) fn step(&mut self) -> Result<Option<EntryPosition>> {
-        let Self { walk, check } = self;
+        let Self { walks, check } = self;
         check.begun = None;
-        loop {
-            let position = walk.step();
+        while let Some(walk) = walks.front_mut() {
+            let stepped = unless_damaged(walk.step())?;
             if walk.take_passed_deleted() {
                 check.pass_deleted(walk.deleted(false)?);
             }
-            match position {
-                Ok(Some(position)) => {
-                    check.entry(position, &walk.entry())?;
+
+            match stepped {
+                Some(Some(position)) => {
+                    check.item(position, walk.item())?;
                     return Ok(Some(position));
                 }
-                Ok(None) => return Ok(None),
-                Err(error) if is_unanswered(&error) => return Err(error),
-                Err(_) => check.found.damaged += 1,
+                Some(None) => {
+                    check.end_series(walk)?;
+                    walks.pop_front();
+                }
+                None => check.found.damaged += 1,
             }
         }
+        Ok(None)
     }
 
     /// The entry that was stepped to.
-    pub(super) fn entry(&self) -> Entry<'_> {
-        self.walk.entry()
+    pub(super) fn item(&self) -> Item<'_> {
+        self.walks[0].item()
     }
 
-    /// The object that begins with that entry.
+    /// The object or run that begins with that entry.
     pub(super) fn begun(&self) -> Option<&ObjectInfo> {
         self.check.begun.as_ref()
+    }
+
+    /// The run of the record that was stepped to.
+    pub(super) fn run(&self, slot: u16) -> &RunInfo {
+        &self.check.run(slot).info
     }
 
     /// Checks the remaining entries.
     pub(super) fn finish(mut self) -> Result<StructureReport> {
         while self.step()?.is_some() {}
-        let mut found = self.check.found;
-        found.open = self.check.open.len() as u64;
-        match self.walk.deleted(false) {
-            Ok(deleted) => found.deleted = deleted.count(),
-            Err(error) if is_unanswered(&error) => return Err(error),
-            Err(_) => found.damaged += 1,
-        }
-        Ok(found)
+        Ok(self.check.found)
     }
+}
+
+struct CheckedRun {
+    info: RunInfo,
+    is_keyless: bool,
 }
 
 struct Check {
@@ -131,7 +148,8 @@ struct Check {
     /// Objects of which a part was deleted with its segment.
     cut: HashSet<ObjectId>,
     side_cars: SideCars,
-    /// The object that begins with the last entry.
+    runs: SlotMap<CheckedRun>,
+    /// The object or run that begins with the last entry.
     begun: Option<ObjectInfo>,
 }
 
@@ -143,8 +161,67 @@ impl Check {
         self.cut.extend(self.open.drain().map(|(object, _)| object));
     }
 
-    fn entry(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
+    /// No flow or object continues in another series.
+    fn end_series(&mut self, walk: &mut EntryIterator) -> Result<()> {
+        self.found.open += self.open.len() as u64;
+        self.found.orphans += walk.orphans();
+        self.open.clear();
+        self.flows.clear();
+        self.cut.clear();
+
+        let series = walk.series();
+        match unless_damaged(walk.deleted(false))? {
+            Some(deleted) => self.found.deleted += deleted.in_series(series).count() as u64,
+            None => self.found.damaged += 1,
+        }
+        Ok(())
+    }
+
+    fn item(&mut self, position: EntryPosition, item: Item<'_>) -> Result<()> {
         self.found.entries += 1;
+        match item {
+            Item::Entry(entry) => self.entry(position, &entry)?,
+            Item::Run(header) => self.begin_run(position, header)?,
+            Item::Record(record) => self.record(&record),
+        }
+        Ok(())
+    }
+
+    fn begin_run(&mut self, position: EntryPosition, header: RunHeader) -> Result<()> {
+        let slot = header.slot;
+        let info = RunInfo::parse(header, position).expect("a walk yields only runs that parse");
+        let is_keyless = self.is_keyless(&info.shared)?;
+
+        self.begun = Some(info.shared.clone());
+        self.runs.set(slot, Some(CheckedRun { info, is_keyless }));
+        Ok(())
+    }
+
+    fn run(&self, slot: u16) -> &CheckedRun {
+        let run = self.runs.get(slot);
+        run.expect("a walk yields a record only after its run")
+    }
+
+    fn record(&mut self, record: &RunRecord<'_>) {
+        let run = self.run(record.slot);
+        let side = side_of(run.info.shared.direction);
+        let is_keyless = run.is_keyless;
+        self.found.keyless += u64::from(is_keyless);
+        self.found.objects += 1;
+
+        let fields = record.fields;
+        let end = fields.offset.saturating_add(record.plaintext_bytes as u64);
+        self.joins(fields.flow, side, |covered| covered == fields.offset);
+        self.cover(fields.flow, side, end);
+    }
+
+    fn is_keyless(&mut self, info: &ObjectInfo) -> Result<bool> {
+        let sequence = info.position.sequence;
+        let key = unless_damaged(self.side_cars.find(sequence, &info.data_key_id))?;
+        Ok(key.flatten().is_none() && !self.side_cars.are_deleted(sequence))
+    }
+
+    fn entry(&mut self, position: EntryPosition, entry: &Entry<'_>) -> Result<()> {
         match entry {
             Entry::Fragment(fragment) => self.fragment(position, fragment)?,
             Entry::FlowClosed(flow, closed) => {
@@ -206,21 +283,11 @@ impl Check {
         if fragment.first
             && let Some(begun) = UnfinishedObject::parse(fragment, fragment.bytes.len(), position)
         {
-            let key = self
-                .side_cars
-                .find(position.sequence, &begun.info.data_key_id);
-            let has_key = match key {
-                Err(error) if is_unanswered(&error) => return Err(error),
-                key => matches!(key, Ok(Some(_))),
-            };
-            let is_keyless = !has_key && !self.side_cars.are_deleted(position.sequence);
+            let is_keyless = self.is_keyless(&begun.info)?;
             self.found.keyless += u64::from(is_keyless);
             let flow = begun.info.flow;
             let offset = begun.info.offset;
-            let side = match begun.info.direction {
-                Direction::ToService => 0,
-                Direction::ToDevice => 1,
-            };
+            let side = side_of(begun.info.direction);
             self.joins(flow, side, |covered| covered == offset);
             self.cover(flow, side, offset);
             self.open.insert(fragment.object, (flow, side));
@@ -237,5 +304,13 @@ impl Check {
             self.found.objects += 1;
         }
         Ok(())
+    }
+}
+
+/// The position of a direction in the pairs of flows and gaps.
+fn side_of(direction: Direction) -> usize {
+    match direction {
+        Direction::ToService => 0,
+        Direction::ToDevice => 1,
     }
 }

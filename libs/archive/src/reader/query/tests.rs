@@ -111,7 +111,10 @@ fn a_period_includes_its_beginning_and_not_its_end() {
 fn segments_outside_the_period_are_not_read() {
     let dir = tempfile::tempdir().unwrap();
     let archive = archive(dir.path(), &hourly());
-    let outside = query(240..250).segments_outside(&archive.files).unwrap();
+    let all = archive.files.segments().unwrap();
+    let outside = query(240..250)
+        .segments_outside(&archive.files, &all)
+        .unwrap();
     assert_eq!(Vec::from_iter(outside), [1, 2, 3, 7, 8, 9, 10]);
     // What reads these two reports an error.
     fs::write(dir.path().join(segment_name(2)), b"damaged").unwrap();

@@ -1,0 +1,245 @@
+//! Walks the entries of one segment: in its file, or in its index where that has enough.
+
+use std::io;
+
+use common::error::{Error, Result};
+use common::reason::Reason;
+use envelope::segment::{
+    Entry, Item, MerkleRoot, RootHasher, SegmentFormat, index_name, segment_name,
+};
+
+use super::index::{Index, IndexEntries};
+use super::item_reader::{ItemReader, Step};
+use super::location::{ArchiveLocation, unless_damaged, unreadable};
+use super::object::EntryPosition;
+use super::runs::{RunFault, RunOrder};
+use super::verify_outline::OutlineCheck;
+
+/// How much of a segment a walk needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Depth {
+    /// The gaps. Other entries may be left out.
+    Gaps,
+    /// All entries but marks. Payloads may be left out.
+    Outline,
+    /// All entries in full.
+    Payloads,
+    /// All entries in full, which are also hashed and compared with the index.
+    Verification,
+}
+
+/// The segment that a walk is in.
+#[derive(Debug)]
+pub(super) struct SegmentWalk {
+    pub(super) sequence: u64,
+    source: Source,
+    /// `None` in format 1, and in a walk that has missed the first runs.
+    runs: Option<RunOrder>,
+    /// Dropped at the first damage: the root covers only whole entries, and might still match.
+    verification: Option<Box<Verification>>,
+}
+
+/// Where the entries are read.
+#[derive(Clone, Debug)]
+enum Source {
+    Segment(ItemReader),
+    Outline(IndexEntries),
+}
+
+#[derive(Debug)]
+struct Verification {
+    hasher: RootHasher,
+    outline: Option<OutlineCheck>,
+}
+
+impl SegmentWalk {
+    /// Starts at the first entry; `None` if the index shows that there is nothing of `device`.
+    pub(super) fn open(
+        files: &ArchiveLocation,
+        sequence: u64,
+        depth: Depth,
+        device: Option<&str>,
+    ) -> Result<Option<Self>> {
+        // An index that cannot be read is none.
+        if matches!(depth, Depth::Gaps | Depth::Outline)
+            && let Ok(Some(index)) = Index::of(files, sequence)
+        {
+            let shares = &index.summary().devices;
+            if device.is_some_and(|device| shares.iter().all(|it| it.device != device)) {
+                return Ok(None);
+            }
+
+            let has_enough = depth == Depth::Gaps || index.has_full_outline();
+            if has_enough && let Ok(Some(outline)) = index.outline() {
+                let mut walk = Self::unchecked(sequence, Source::Outline(outline));
+                walk.runs = Some(RunOrder::default());
+                return Ok(Some(walk));
+            }
+        }
+
+        let reader = files.open_segment(sequence)?;
+        let verification = if depth == Depth::Verification {
+            Some(Box::new(Verification::new(files, sequence, &reader)?))
+        } else {
+            None
+        };
+        Ok(Some(Self {
+            sequence,
+            runs: (reader.format() != SegmentFormat::V1).then(RunOrder::default),
+            source: Source::Segment(reader),
+            verification,
+        }))
+    }
+
+    /// Starts at the entry that begins at `position`. Records must be ignored.
+    pub(super) fn at(files: &ArchiveLocation, position: EntryPosition) -> Result<Self> {
+        let mut reader = files.open_segment(position.sequence)?;
+        reader.seek(position.offset);
+        Ok(Self::unchecked(position.sequence, Source::Segment(reader)))
+    }
+
+    /// A second walk from the same entry on. Records must be ignored.
+    pub(super) fn fork(&self) -> Self {
+        Self::unchecked(self.sequence, self.source.clone())
+    }
+
+    fn unchecked(sequence: u64, source: Source) -> Self {
+        Self {
+            sequence,
+            source,
+            runs: None,
+            verification: None,
+        }
+    }
+
+    /// Goes to the next entry, which [`accept`](Self::accept) must follow.
+    pub(super) fn step(&mut self) -> io::Result<Step> {
+        let step = match &mut self.source {
+            Source::Segment(reader) => reader.step()?,
+            Source::Outline(outline) => outline.step()?,
+        };
+        if matches!(step, Step::Damaged(_)) {
+            self.verification = None;
+        }
+        Ok(step)
+    }
+
+    /// Checks the entry that was stepped to, which begins at `offset`, against those before it.
+    pub(super) fn accept(&mut self, offset: u64) -> Result<(), RunFault> {
+        if self.runs.is_none() && self.verification.is_none() {
+            return Ok(());
+        }
+
+        let (item, _) = self.source.measured();
+        if let Some(runs) = &mut self.runs
+            && let Err(fault) = runs.check(&item)
+        {
+            self.verification = None;
+            return Err(fault);
+        }
+
+        if let Some(verification) = &mut self.verification
+            && let Source::Segment(reader) = &self.source
+        {
+            verification.hasher.push(reader.entry_bytes());
+            if let Some(outline) = &mut verification.outline {
+                outline.push(offset, &item);
+            }
+        }
+        Ok(())
+    }
+
+    /// The entry that was stepped to, and how many object bytes a fragment has in the segment.
+    pub(super) fn measured(&self) -> (Item<'_>, usize) {
+        self.source.measured()
+    }
+
+    /// Whether the entry at `offset` was written after a snapshot that has this `end`.
+    pub(super) fn is_after(&self, offset: u64, end: EntryPosition) -> bool {
+        // An index ends early only if its segment has grown: else its offsets are wrong.
+        let may_have_grown = match &self.source {
+            Source::Segment(_) => true,
+            Source::Outline(outline) => outline.segment_bytes() > end.offset,
+        };
+        self.sequence == end.sequence && offset >= end.offset && may_have_grown
+    }
+
+    /// Checks the end of a segment whose entries end `at` this offset. Returns its root, if it was
+    /// verified and every byte is in an entry.
+    pub(super) fn finish(
+        self,
+        files: &ArchiveLocation,
+        at: u64,
+        is_newest: bool,
+    ) -> Result<Option<MerkleRoot>> {
+        let sequence = self.sequence;
+        let length = match &self.source {
+            Source::Segment(reader) => reader.file_bytes(),
+            Source::Outline(outline) => Ok(outline.segment_bytes()),
+        };
+        let length = length.map_err(|error| files.unreadable_segment(sequence, error))?;
+
+        // Only the newest one may end in a part of an entry: it is being written.
+        if (length > at && !is_newest) || is_cut(files, sequence, length)? {
+            return Err(files.damaged_segment(sequence, at));
+        }
+
+        match self.verification {
+            Some(verification) if length == at => verification.finish(files, sequence).map(Some),
+            Some(_) | None => Ok(None),
+        }
+    }
+}
+
+impl Source {
+    fn measured(&self) -> (Item<'_>, usize) {
+        let item = match self {
+            Self::Segment(reader) => reader.item(),
+            Self::Outline(outline) => return outline.measured(),
+        };
+        let fragment_bytes = match &item {
+            Item::Entry(Entry::Fragment(fragment)) => fragment.bytes.len(),
+            Item::Entry(_) | Item::Run(_) | Item::Record(_) => 0,
+        };
+        (item, fragment_bytes)
+    }
+}
+
+impl Verification {
+    fn new(files: &ArchiveLocation, sequence: u64, reader: &ItemReader) -> Result<Self> {
+        let outline = unless_damaged(IndexEntries::read(files, sequence))?.flatten();
+        Ok(Self {
+            hasher: RootHasher::new(reader.header(), reader.format()),
+            outline: outline.map(OutlineCheck::new),
+        })
+    }
+
+    fn finish(self, files: &ArchiveLocation, sequence: u64) -> Result<MerkleRoot> {
+        if self.outline.is_none_or(OutlineCheck::finish) {
+            return Ok(self.hasher.finish());
+        }
+
+        let message = format!(
+            "{} does not describe {}: restore both from a copy",
+            files.path(&index_name(sequence)).display(),
+            segment_name(sequence)
+        );
+        // The report only counts it, and no list or ledger names this file.
+        tracing::warn!("{message}");
+        Err(Error::new(Reason::Storage, message))
+    }
+}
+
+/// Whether a closed segment has lost its end. Cut between two entries it looks whole; its index has
+/// its length.
+fn is_cut(files: &ArchiveLocation, sequence: u64, length: u64) -> Result<bool> {
+    let read = || {
+        if files.is_stored(sequence)? {
+            Index::of(files, sequence)
+        } else {
+            Ok(None)
+        }
+    };
+    let index = read().map_err(|error| unreadable(&files.path(&index_name(sequence)), error))?;
+    Ok(index.is_some_and(|index| index.summary().segment_bytes != length))
+}

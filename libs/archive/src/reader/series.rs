@@ -1,0 +1,85 @@
+//! Finds the series of an archive: in its files, its ledger and its records of deletions, so that a
+//! series whose files were all removed is still known.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use common::error::Result;
+use envelope::segment::{LedgerEntry, LedgerEvent, Series};
+
+use super::deletions::Deleted;
+use super::ledger::Ledger;
+use super::location::{ArchiveLocation, unless_damaged};
+
+/// What was known of one series when the archive was listed.
+#[derive(Debug)]
+pub(super) struct SeriesListing {
+    pub(super) series: Series,
+    /// The segments that are there, oldest first.
+    pub(super) segments: Vec<u64>,
+    /// The newest segment in the ledger, as far as that can be read.
+    pub(super) last_closed: Option<LedgerEntry>,
+    /// The deletions of the whole archive; `None` if their records are damaged.
+    pub(super) deleted: Option<Arc<Deleted>>,
+}
+
+impl SeriesListing {
+    /// Lists every series, in the order of their numbers.
+    pub(super) fn all(files: &ArchiveLocation) -> Result<Vec<Self>> {
+        // In this order, since all three change: a segment exists before the ledger has it, and is
+        // recorded as deleted before it is removed.
+        let mut last_closed = read_last_closed(files)?;
+        let mut found = Series::group(files.segments()?);
+        let deleted = unless_damaged(Deleted::read(files))?.map(Arc::new);
+
+        let with_deletions = deleted.iter().flat_map(|it| it.series());
+        for series in last_closed.keys().copied().chain(with_deletions) {
+            found.entry(series).or_default();
+        }
+
+        let listings = found.into_iter().map(|(series, segments)| Self {
+            series,
+            segments,
+            last_closed: last_closed.remove(&series),
+            deleted: deleted.clone(),
+        });
+        Ok(listings.collect())
+    }
+
+    /// The deletions, or why they cannot be read.
+    pub(super) fn require_deleted(&self, files: &ArchiveLocation) -> Result<Arc<Deleted>> {
+        match &self.deleted {
+            Some(deleted) => Ok(Arc::clone(deleted)),
+            None => Deleted::read(files).map(Arc::new),
+        }
+    }
+}
+
+/// The newest segment of each series among `segments`, which are sorted.
+pub(super) fn newest_of_each(segments: &[u64]) -> BTreeMap<Series, u64> {
+    let mut newest = BTreeMap::new();
+    for &sequence in segments {
+        newest.insert(Series::of(sequence), sequence);
+    }
+    newest
+}
+
+fn read_last_closed(files: &ArchiveLocation) -> Result<BTreeMap<Series, LedgerEntry>> {
+    let mut last_closed: BTreeMap<Series, LedgerEntry> = BTreeMap::new();
+    let Some(ledger) = unless_damaged(Ledger::of(files))?.flatten() else {
+        return Ok(last_closed);
+    };
+
+    for entry in ledger {
+        let Some(entry) = unless_damaged(entry)? else {
+            break;
+        };
+        let series = Series::of(entry.sequence);
+        let known = last_closed.get(&series);
+        let is_newest = known.is_none_or(|it| it.sequence <= entry.sequence);
+        if entry.event == LedgerEvent::Closed && is_newest {
+            last_closed.insert(series, entry);
+        }
+    }
+    Ok(last_closed)
+}
