@@ -7,17 +7,19 @@ use archive::kms::{
 use archive::reader::keys::DataKeySource;
 use archive::reader::verify_signatures::PublicKeySource;
 use bytes::Bytes;
-use common::error::Result;
+use common::error::{Error, Result};
+use common::reason::Reason;
 use common::signature::PublicKey;
 use envelope::context::EncryptionContext;
 use envelope::id::{ArchiveId, KeyId, KeyVersion};
 use envelope::secret::SecretKey;
-use envelope::segment::LedgerChain;
+use envelope::segment::{LedgerChain, SideCarKey};
 use ward_proto::v1;
+use ward_proto::v1::batch_item::Use;
 
-use super::Client;
+use super::{Client, crypto};
 use crate::model::{
-    ArchiveRead, archives_from_wire, batch_to_wire, chain_from_wire, context_to_wire, item_to_wire,
+    ArchiveRead, BatchResult, archives_from_wire, batch_to_wire, chain_from_wire, item_to_wire,
     key_ref, malformed_answer, report_to_wire, rewrapped_from_wire, running_from_wire,
     secret_from_wire,
 };
@@ -161,6 +163,54 @@ impl Client {
         }
         Ok(results.into_iter().map(rewrapped_from_wire).collect())
     }
+
+    /// Opens at most 256 data keys of archives in one request, each under its own declaration. Each
+    /// is authorized, recorded and answered by itself, in their order.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` for more than 256, and what prevents all of them on every node.
+    pub async fn unwrap_archive_keys(
+        &self,
+        keys: &[(&SideCarKey, ArchiveRead)],
+    ) -> Result<Vec<Result<SecretKey>>> {
+        let mut requests = Vec::with_capacity(keys.len());
+        for (key, read) in keys {
+            requests.push(declared_unwrap(&key.wrapped, &key.context, read));
+        }
+        self.unwrap_batch(requests).await
+    }
+
+    async fn unwrap_batch(
+        &self,
+        requests: Vec<v1::UnwrapDataKeyRequest>,
+    ) -> Result<Vec<Result<SecretKey>>> {
+        if requests.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let items = requests.iter().map(batch_item).collect();
+        let results = self.call(v1::BatchRequest { items }).await?.results;
+        if results.len() != requests.len() {
+            return Err(malformed_answer("number of results"));
+        }
+        let mut secrets: Vec<_> = results.into_iter().map(secret_of).collect();
+
+        // A single request is retried, and at other nodes. Once that fails too, so would the rest.
+        for (at, request) in requests.into_iter().enumerate() {
+            if may_succeed_elsewhere(&secrets[at]) {
+                secrets[at] = self.unwrap_single(request).await;
+                if may_succeed_elsewhere(&secrets[at]) {
+                    break;
+                }
+            }
+        }
+        Ok(secrets)
+    }
+
+    async fn unwrap_single(&self, request: v1::UnwrapDataKeyRequest) -> Result<SecretKey> {
+        secret_from_wire(&self.call(request).await?.plaintext)
+    }
 }
 
 impl DataKeySource for Client {
@@ -171,6 +221,14 @@ impl DataKeySource for Client {
     ) -> Result<SecretKey> {
         let unwrapped = Self::unwrap_data_key(self, wrapped, context).await?;
         Ok(unwrapped.secret)
+    }
+
+    async fn unwrap_data_keys(&self, keys: &[SideCarKey]) -> Result<Vec<Result<SecretKey>>> {
+        let requests = keys
+            .iter()
+            .map(|key| crypto::unwrap(&key.wrapped, &key.context))
+            .collect();
+        self.unwrap_batch(requests).await
     }
 }
 
@@ -189,22 +247,13 @@ impl DataKeySource for ArchiveReader<'_> {
         wrapped: &[u8],
         context: &EncryptionContext,
     ) -> Result<SecretKey> {
-        let read = self.read.clone();
-        let request = v1::UnwrapDataKeyRequest {
-            wrapped: wrapped.to_vec().into(),
-            context: context_to_wire(context),
-            archive_read: Some(Box::new(v1::ArchiveRead {
-                id: read.id,
-                purpose: read.purpose.as_str().into(),
-                reason: read.reason,
-                objects: read.objects,
-                from_ms: read.from_ms,
-                to_ms: read.to_ms,
-                destination: read.destination,
-                plaintext: read.plaintext,
-            })),
-        };
-        secret_from_wire(&self.client.call(request).await?.plaintext)
+        let request = declared_unwrap(wrapped, context, self.read);
+        self.client.unwrap_single(request).await
+    }
+
+    async fn unwrap_data_keys(&self, keys: &[SideCarKey]) -> Result<Vec<Result<SecretKey>>> {
+        let declared: Vec<_> = keys.iter().map(|key| (key, self.read.clone())).collect();
+        self.client.unwrap_archive_keys(&declared).await
     }
 }
 
@@ -221,4 +270,44 @@ impl PublicKeySource for SigningKey<'_> {
     async fn public_key(&self, version: Option<KeyVersion>) -> Result<PublicKey> {
         self.client.public_key(self.name, version).await
     }
+}
+
+fn declared_unwrap(
+    wrapped: &[u8],
+    context: &EncryptionContext,
+    read: &ArchiveRead,
+) -> v1::UnwrapDataKeyRequest {
+    let read = read.clone();
+    v1::UnwrapDataKeyRequest {
+        archive_read: Some(Box::new(v1::ArchiveRead {
+            id: read.id,
+            purpose: read.purpose.as_str().into(),
+            reason: read.reason,
+            objects: read.objects,
+            from_ms: read.from_ms,
+            to_ms: read.to_ms,
+            destination: read.destination,
+            plaintext: read.plaintext,
+        })),
+        ..crypto::unwrap(wrapped, context)
+    }
+}
+
+fn batch_item(request: &v1::UnwrapDataKeyRequest) -> v1::BatchItem {
+    v1::BatchItem {
+        r#use: Some(Use::UnwrapDataKey(request.clone())),
+    }
+}
+
+fn secret_of(result: v1::BatchResult) -> Result<SecretKey> {
+    let BatchResult::DataKey(key) = BatchResult::try_from(result)? else {
+        return Err(malformed_answer("kind of result"));
+    };
+    Ok(key.secret)
+}
+
+/// Whether a refusal may pass, or is for one node's share of a quota.
+fn may_succeed_elsewhere(result: &Result<SecretKey>) -> bool {
+    let reason = result.as_ref().err().map(Error::reason);
+    reason.is_some_and(|it| it.may_pass() || it == Reason::Quota)
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use common::error::Error;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
+use envelope::segment::SideCarKey;
 use kms_client::Client;
 use kms_client::archive::{ArchiveReader, DataKeySource};
 use kms_client::model::{ArchiveRead, DataKey, DataKeyKind, Purpose, QuotaClass, QuotaLimit};
@@ -34,8 +35,8 @@ async fn data_key(cluster: &Cluster) -> DataKey {
     made.await.unwrap().keys.remove(0)
 }
 
-async fn open(client: &Client, key: &DataKey, purpose: Purpose, why: &str) -> Result<(), Error> {
-    let read = &ArchiveRead {
+fn declared(purpose: Purpose, why: &str) -> ArchiveRead {
+    ArchiveRead {
         id: "r1".into(),
         purpose,
         reason: why.into(),
@@ -44,7 +45,11 @@ async fn open(client: &Client, key: &DataKey, purpose: Purpose, why: &str) -> Re
         to_ms: 2,
         destination: String::new(),
         plaintext: false,
-    };
+    }
+}
+
+async fn open(client: &Client, key: &DataKey, purpose: Purpose, why: &str) -> Result<(), Error> {
+    let read = &declared(purpose, why);
     let reader = ArchiveReader { client, read };
     reader
         .unwrap_data_key(&key.wrapped, &key.context)
@@ -82,6 +87,49 @@ async fn a_policy_demands_a_reason_and_the_audit_log_has_it() {
 
     admin.delete_policy("reasons").await.unwrap();
     assert_eq!(records(&cluster, "DeletePolicy")[0]["text"], REASONS);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_key_of_a_batch_is_decided_recorded_and_charged_by_itself() {
+    let cluster = Cluster::of_one().await;
+    let admin = cluster.operator();
+    let made = data_key(&cluster).await;
+    let key = SideCarKey {
+        data_key_id: made.id,
+        wrapped: made.wrapped.clone(),
+        context: made.context.clone(),
+    };
+    let portal = cluster.enlist(Role::App, "portal").await;
+    admin.put_policy("portal", PORTAL).await.unwrap();
+    admin.put_policy("reasons", REASONS).await.unwrap();
+
+    let batch = [
+        (&key, declared(Purpose::Export, "")),
+        (&key, declared(Purpose::Export, "case 4711")),
+        (&key, declared(Purpose::Replay, "case 4711")),
+    ];
+    let mut results = portal.unwrap_archive_keys(&batch).await.unwrap();
+    assert!(results.remove(1).unwrap().expose() == made.secret.expose());
+    let refusals: Vec<_> = results.into_iter().map(reason).collect();
+    assert_eq!(refusals, [Some(Reason::Denied); 2]);
+
+    let lines = records(&cluster, "UnwrapDataKey");
+    let allowed = lines.iter().find(|it| it["outcome"] == "allowed").unwrap();
+    assert_eq!(allowed["read"]["reason"], "case 4711");
+    assert_eq!(lines.len(), 3);
+    assert!(lines.iter().all(|it| it["read"]["objects"] == 12));
+
+    let limits = [QuotaLimit {
+        class: QuotaClass::Opens,
+        amount: 1,
+        window: Duration::from_secs(86_400),
+    }];
+    admin.put_quota(Role::App, None, &limits).await.unwrap();
+    let twice = [batch[1].clone(), batch[1].clone()];
+    let results = portal.unwrap_archive_keys(&twice).await.unwrap();
+    let refusals: Vec<_> = results.into_iter().filter_map(reason).collect();
+    assert_eq!(refusals, [Reason::Quota]);
     cluster.stop().await;
 }
 
