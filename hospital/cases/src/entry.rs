@@ -34,7 +34,7 @@ pub enum Action {
     Aware,
     /// The role `subject` is now that of `owner`, or else of the author.
     Took,
-    /// `text`.
+    /// `text`. A [count of patients](crate::patients) also has `subject` and `results`.
     Noted,
     /// `text` answers the step or follow-up `subject`.
     Done,

@@ -27,6 +27,7 @@ pub mod limits;
 mod listing;
 pub mod orders;
 mod overview;
+pub mod patients;
 pub mod plan;
 pub mod share;
 mod step;

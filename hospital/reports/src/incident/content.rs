@@ -29,6 +29,7 @@ impl Report {
                 self.lapses(),
                 self.times(),
                 self.devices(),
+                super::patients::section(case, local),
                 self.findings(),
                 self.team(),
                 self.steps(),

@@ -1,6 +1,7 @@
 //! The report of a case. It is a file; the cluster has only its digest and a signature.
 
 mod content;
+mod patients;
 mod signed;
 
 use cases::Overview;

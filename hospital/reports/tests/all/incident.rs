@@ -86,6 +86,26 @@ fn a_deadline_is_met_only_by_an_answer_in_time() {
 }
 
 #[test]
+fn patients_are_unknown_until_they_are_counted_for_the_present_devices() {
+    let note = Action::Noted.body("", "6 patients");
+    let count = cases::patients::body("at least 3 patients, at most 6", 0..OPENED_MS);
+    let added = CaseEntry {
+        devices: vec!["mon-2".to_owned()],
+        ..Action::Added.body("", "")
+    };
+
+    for (bodies, expected) in [
+        (vec![note], [true, false, false]),
+        (vec![added.clone(), count.clone()], [false, true, false]),
+        (vec![count, added], [false, true, true]),
+    ] {
+        let html = report_of(case_with(bodies), Vec::new()).document("").html();
+        let phrases = ["no count is recorded", "Counted by alice", "is out of date"];
+        assert_eq!(phrases.map(|it| html.contains(it)), expected, "{html}");
+    }
+}
+
+#[test]
 fn a_file_is_verified_only_by_its_digest_signed_by_the_entrys_author() {
     let authority = Authority::new("ward.local");
     let [alice, bob] = ["alice", "bob"].map(|name| authority.identity(Role::Operator, name));
