@@ -104,6 +104,7 @@ fn the_patients_that_were_sent_are_counted_and_named_only_in_the_file() {
         format!("--route=pump-1:tcp@{pump}={}", echo.address),
     ];
     let stack = Stack::up(&["--nodes", "1", &routes[0], &routes[1], &routes[2]]);
+    stack.wait_for_collector();
     succeed(Command::new("python3").args(["-c", SENDER, &monitor.port().to_string()]));
     send_images(folder.path(), &scanner.port().to_string());
     TcpStream::connect(pump)
@@ -197,11 +198,23 @@ fn a_gap_and_a_destroyed_key_make_the_count_of_a_case_incomplete() {
         "{printed}"
     );
     assert!(!printed.contains("plain text"), "{printed}");
+    let file = stack.dir().join("report.html");
+    let id = field(&opened, "id");
+    text(
+        &stack,
+        &format!("case report {id} --out {}", file.display()),
+    );
+    let report = std::fs::read_to_string(file).unwrap();
+    assert!(report.contains("Counted by") && report.contains("1 patient"));
+    assert!(!report.contains("PLANT"));
 
     kill_process(stack.pid("core").unwrap(), Signal::KILL).unwrap();
-    let count = wait_for("the gap", || {
-        Some(counted(&stack, &case)).filter(|count| count["unread"]["gap"].is_u64())
-    });
+    wait_for("the gap", || json_lines(&stack, "archive gaps").pop());
+    let count = counted(&stack, &case);
+    assert!(
+        count["unread"]["gap"].is_u64() && count["patients_max"].is_null(),
+        "{count}"
+    );
     assert!(
         count["patients"] == 1 && count["is_complete"] == false,
         "{count}"

@@ -1,9 +1,11 @@
-//! Finds the identifiers of patients in the bytes of an object of HL7, DICOM or ASTM.
+//! Finds the patients in the bytes of an object of HL7, DICOM or ASTM.
 
 use protocols::charset::Charset;
 use protocols::dicom::data_set::{Elements, Encoding, inflated};
 use protocols::dicom::dimse::DimseMessage;
 use protocols::hl7::message::{Message as Frame, decoded_segments};
+
+use super::people::{Person, is_placeholder};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Identifier {
@@ -12,8 +14,35 @@ pub(super) struct Identifier {
     pub(super) authority: String,
 }
 
-/// The identifiers of each patient that a message is about; a patient may have none.
-pub(super) type Message = Vec<Vec<Identifier>>;
+/// A patient in a message.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Subject {
+    /// There may be none.
+    pub(super) identifiers: Vec<Identifier>,
+    pub(super) person: Person,
+    /// Whether the message may replace what earlier ones say of the person.
+    pub(super) is_correction: bool,
+}
+
+impl Subject {
+    fn new(identifiers: impl IntoIterator<Item = Identifier>, person: Person) -> Self {
+        Self {
+            identifiers: identifiers.into_iter().collect(),
+            person,
+            is_correction: false,
+        }
+    }
+
+    /// The identifiers that are no placeholders.
+    pub(super) fn identifying(&self) -> impl Iterator<Item = &Identifier> {
+        self.identifiers
+            .iter()
+            .filter(|id| !is_placeholder(&id.number))
+    }
+}
+
+/// The patients that a message is about.
+pub(super) type Message = Vec<Subject>;
 
 #[derive(Default)]
 pub(super) struct Content {
@@ -49,34 +78,53 @@ fn hl7(bytes: &[u8], is_clipped: bool) -> Content {
     // A heartbeat has no text.
     is_whole |= !bytes.iter().any(u8::is_ascii_graphic);
     let mut delimiters = HL7_DELIMITERS;
-    let mut is_merge = false;
+    let mut kind = "";
     for segment in lines.iter().flat_map(|line| line.split(['\x0b', '\x1c'])) {
         let segment = segment.trim_start_matches(|letter: char| !letter.is_ascii_graphic());
         if let Some(rest) = segment.strip_prefix("MSH")
             && rest.starts_with(|letter: char| letter.is_ascii_punctuation())
         {
             delimiters = declared_delimiters(rest);
-            let kind = part(segment, delimiters[0], 8);
-            is_merge = MERGES.iter().any(|event| kind.contains(event));
+            kind = part(segment, delimiters[0], 8);
             messages.push(Vec::new());
         }
-        let identifiers = |[field, fallback]: [usize; 2]| {
-            let of = |index| hl7_identifiers(part(segment, delimiters[0], index), delimiters);
-            Some(of(field))
-                .filter(|it| !it.is_empty())
-                .unwrap_or_else(|| of(fallback))
-        };
         match (part(segment, delimiters[0], 0), messages.last_mut()) {
-            ("PID", Some(message)) => message.push(identifiers([3, 2])),
-            ("MRG", Some(message)) => match (identifiers([1, 4]), message.last_mut()) {
-                (prior, Some(current)) if is_merge => current.extend(prior),
-                (prior, _) => message.extend((!prior.is_empty()).then_some(prior)),
-            },
-            ("OBX", Some(message)) if message.is_empty() => message.push(Vec::new()),
+            ("PID", Some(message)) => message.push(hl7_subject(segment, delimiters, kind)),
+            ("MRG", Some(message)) => {
+                let prior = first_identifiers(segment, [1, 4], delimiters);
+                match message.last_mut() {
+                    Some(current) if is_one_of(kind, &MERGES) => current.identifiers.extend(prior),
+                    _ if prior.is_empty() => {}
+                    _ => message.push(Subject::new(prior, Person::default())),
+                }
+            }
+            ("OBX", Some(message)) if message.is_empty() => message.push(Subject::default()),
             _ => is_whole &= !segment.starts_with("PID"),
         }
     }
     Content { messages, is_whole }
+}
+
+fn hl7_subject(pid: &str, delimiters: [char; 5], kind: &str) -> Subject {
+    let [field, component, repetition, ..] = delimiters;
+    let [names, birth, sex] = [5, 7, 8].map(|index| part(pid, field, index));
+    let name = unescaped(part(names, repetition, 0), delimiters);
+    Subject {
+        identifiers: first_identifiers(pid, [3, 2], delimiters),
+        person: Person::new(&name, component, birth, part(sex, component, 0)),
+        is_correction: is_one_of(kind, &MERGES) || is_one_of(kind, &UPDATES),
+    }
+}
+
+/// Those in the first of these fields that has any.
+fn first_identifiers(segment: &str, fields: [usize; 2], delimiters: [char; 5]) -> Vec<Identifier> {
+    let read = |index| hl7_identifiers(part(segment, delimiters[0], index), delimiters);
+    let first = fields.into_iter().map(read).find(|it| !it.is_empty());
+    first.unwrap_or_default()
+}
+
+fn is_one_of(kind: &str, events: &[&str]) -> bool {
+    events.iter().any(|event| kind.contains(event))
 }
 
 /// MSH-1 and MSH-2. One that is not declared becomes a line end, which no segment has.
@@ -141,20 +189,25 @@ fn dicom(bytes: &[u8], is_clipped: bool) -> Content {
             is_whole = false;
             continue;
         };
-        let (found, is_read) = dicom_identifier(&message.data_set);
-        is_whole &= is_read && (has_ended || found.is_some());
-        let is_pattern = |it: &Identifier| name == "C-FIND-RQ" && it.number.contains(['*', '?']);
-        let found = Vec::from_iter(found.filter(|it| !is_pattern(it)));
+        let (mut found, is_read) = dicom_subject(&message.data_set);
+        is_whole &= is_read && (has_ended || !found.identifiers.is_empty());
+        if name == "C-FIND-RQ" {
+            // A query has patterns and ranges.
+            found
+                .identifiers
+                .retain(|id| !id.number.contains(['*', '?']));
+            found.person = Person::default();
+        }
         let needs_one = matches!(name, "C-STORE-RQ" | "C-FIND-RSP") && !message.data_set.is_empty();
         messages.push(Vec::from_iter(
-            (needs_one || !found.is_empty()).then_some(found),
+            (needs_one || !found.identifiers.is_empty()).then_some(found),
         ));
     }
     Content { messages, is_whole }
 }
 
-/// Patient ID and its issuer, and whether the data set could be read as far as those.
-fn dicom_identifier(data_set: &[u8]) -> (Option<Identifier>, bool) {
+/// The patient, and whether the data set could be read as far as Patient ID and its issuer.
+fn dicom_subject(data_set: &[u8]) -> (Subject, bool) {
     let content = inflated(data_set, INFLATED_BYTES_MAX);
     let data_set = content.as_deref().unwrap_or(data_set);
     let mut elements = Elements::new(data_set, Encoding::of(data_set));
@@ -162,17 +215,25 @@ fn dicom_identifier(data_set: &[u8]) -> (Option<Identifier>, bool) {
     let mut is_passed = false;
     let mut number = String::new();
     let mut issuer = String::new();
+    let mut name = String::new();
+    let mut birth = String::new();
+    let mut sex = String::new();
     for element in elements.by_ref().filter(|it| it.depth == 0) {
         let value = element.value.unwrap_or_default();
         match element.tag {
             (0x0008, 0x0005) => charset = Charset::declared(value, b'\\'),
+            (0x0010, 0x0010) => name = charset.decode(value),
             (0x0010, 0x0020) => number = charset.decode(value),
             (0x0010, 0x0021) => issuer = charset.decode(value),
-            tag => is_passed |= tag > (0x0010, 0x0021),
+            (0x0010, 0x0030) => birth = charset.decode(value),
+            (0x0010, 0x0040) => sex = charset.decode(value),
+            _ => {}
         }
+        is_passed |= element.tag > (0x0010, 0x0021);
     }
     let is_read = is_passed || elements.rest().is_empty();
-    (identifier(&number, &issuer), is_read)
+    let person = Person::new(part(&name, '=', 0), '^', &birth, &sex);
+    (Subject::new(identifier(&number, &issuer), person), is_read)
 }
 
 /// Reads the P records of a session (LIS2-A2, 7): the first of their three ids that is set.
@@ -210,7 +271,11 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
                 let first = ids
                     .flat_map(|id| id.split(component))
                     .find_map(|id| identifier(id, ""));
-                message.push(Vec::from_iter(first));
+                let [name, birth, sex] = [5, 7, 8].map(|index| part(record, field, index));
+                message.push(Subject::new(
+                    first,
+                    Person::new(name, component, birth, sex),
+                ));
             }
             Some(_) => {}
             None => is_whole &= trimmed(record).is_empty(),
@@ -253,6 +318,9 @@ const HL7_DELIMITERS: [char; 5] = ['|', '^', '~', '\\', '&'];
 
 /// The events after which MRG and PID are one patient. Others move data between two patients.
 const MERGES: [&str; 6] = ["A18", "A30", "A34", "A36", "A40", "A47"];
+
+/// The events that change a patient's name or date of birth.
+const UPDATES: [&str; 2] = ["A08", "A31"];
 
 const STX: u8 = 0x02;
 const ETX: u8 = 0x03;

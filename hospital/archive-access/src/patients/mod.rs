@@ -1,9 +1,12 @@
 //! Counts the patients in the archived messages of devices, and searches for one of them.
 //!
-//! Identifiers leave this module only through [`Patients::csv`]. No type that holds one has `Debug`
-//! or `Serialize`.
+//! Identifiers leave this module only through [`Patients::csv`], and names not at all. No type that
+//! holds one has `Debug` or `Serialize`.
 
+mod bounds;
+mod count;
 mod extract;
+mod people;
 mod prefilter;
 mod register;
 mod scan;
@@ -14,8 +17,8 @@ mod unread;
 
 use common::error::Error;
 use kms_client::Client;
-use serde::Serialize;
 
+pub use self::count::Count;
 use self::extract::Message;
 use self::register::Register;
 pub use self::scan::Progress;
@@ -32,24 +35,6 @@ use crate::several::Listed;
 pub struct Patients {
     pub count: Count,
     register: Register,
-}
-
-/// Numbers and names of devices, which anybody may see.
-#[derive(Debug, Default, Serialize)]
-pub struct Count {
-    /// `None` where none was found and the count is incomplete.
-    pub patients: Option<u64>,
-    /// Whether all was read, and each message about a patient has an identifier.
-    pub is_complete: bool,
-    pub messages: u64,
-    /// Those that are about a patient and have no identifier; acknowledgements are about nobody.
-    pub messages_without_identifier: u64,
-    /// Numbers without an authority that were taken for the same number of its only authority.
-    pub numbers_matched_without_authority: u64,
-    /// Patients who share a number with another one, and so may be counted twice.
-    pub patients_sharing_a_number: u64,
-    #[serde(flatten)]
-    pub shortfall: Shortfall,
 }
 
 impl Patients {
@@ -104,7 +89,7 @@ impl Patients {
 
     fn add(&mut self, messages: Vec<Message>, device: &str, time_ms: u64) -> Result<(), Error> {
         for message in messages {
-            let lacks_identifier = message.contains(&Vec::new());
+            let lacks_identifier = message.iter().any(|it| it.identifying().next().is_none());
             self.count.messages += 1;
             self.count.messages_without_identifier += u64::from(lacks_identifier);
             self.register.add(message, device, time_ms)?;
@@ -114,19 +99,15 @@ impl Patients {
 
     fn conclude(&mut self, shortfall: Shortfall) {
         let count = &mut self.count;
-        count.patients = Some(self.register.group(count));
-        count.is_complete = count.messages_without_identifier == 0;
+        let bounds = self.register.group(count);
+        count.patients = Some(bounds.min);
+        count.patients_max = Some(bounds.max);
+        count.patients_read_max = bounds.max;
+        count.is_complete = bounds.min == bounds.max
+            && count.messages_without_identifier == 0
+            && count.shared_identifiers == 0;
         count.shortfall = shortfall;
         count.apply_shortfall();
-    }
-}
-
-impl Count {
-    fn apply_shortfall(&mut self) {
-        if !self.shortfall.unread.is_empty() {
-            self.is_complete = false;
-        }
-        self.patients = self.patients.filter(|found| self.is_complete || *found > 0);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Decides which identifiers are of one patient.
 //!
 //! Lists that share an identifier are of one patient, unless each has a number of one authority
-//! that the other lacks: a placeholder, such as an insurance number of zeros, joins nobody.
+//! that the other lacks. A placeholder, such as an insurance number of zeros, joins nobody.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,15 +10,19 @@ use common::local_time::formatted;
 use spreadsheet::write::{BYTE_ORDER_MARK, table};
 use sys::terminal::visible_value;
 
-use super::Count;
-use super::extract::{Identifier, Message};
+use super::bounds::{self, Sighting};
+use super::count::Count;
+use super::extract::{Message, Subject};
+use super::people::Bounds;
 use crate::readable::TIME_IN_INDEX;
 
 #[derive(Default)]
 pub(super) struct Register {
-    /// By the identifiers that were listed together, and the device.
-    entries: BTreeMap<(BTreeSet<Identifier>, String), Entry>,
+    /// By what a message said of a patient, and the device.
+    entries: BTreeMap<(Subject, String), Entry>,
     identifiers: usize,
+    /// The indexes of the patients who may be several people.
+    shared: BTreeSet<usize>,
 }
 
 #[derive(Clone, Copy)]
@@ -26,18 +30,25 @@ struct Entry {
     first_ms: u64,
     last_ms: u64,
     messages: u64,
-    /// The index of its patient, once the entries are grouped.
-    owner: usize,
+    /// The index of its patient, once the entries are grouped; `None` without an identifier.
+    owner: Option<usize>,
 }
 
 impl Register {
-    pub(super) fn add(&mut self, message: Message, device: &str, ms: u64) -> Result<(), Error> {
-        let lists = message.into_iter().filter(|list| !list.is_empty());
-        for list in BTreeSet::from_iter(lists.map(BTreeSet::from_iter)) {
-            let length = list.len();
+    pub(super) fn add(&mut self, mut message: Message, device: &str, ms: u64) -> Result<(), Error> {
+        for subject in &mut message {
+            subject.identifiers.sort();
+            subject.identifiers.dedup();
+        }
+        // Without an identifier, two that are described alike may be two people.
+        message.sort();
+        message.dedup_by(|one, other| one == other && one.identifying().next().is_some());
+
+        for subject in message {
+            let length = subject.identifiers.len().max(1);
             let entry = self
                 .entries
-                .entry((list, device.to_owned()))
+                .entry((subject, device.to_owned()))
                 .or_insert_with(|| {
                     self.identifiers += length;
                     Entry::EMPTY
@@ -46,7 +57,7 @@ impl Register {
                 first_ms: ms,
                 last_ms: ms,
                 messages: 1,
-                owner: 0,
+                owner: None,
             });
             if self.identifiers > IDENTIFIERS_MAX {
                 return Err(Error::invalid(
@@ -57,22 +68,54 @@ impl Register {
         Ok(())
     }
 
-    /// Returns the number of patients, and writes into `count` what that assumes.
-    pub(super) fn group(&mut self, count: &mut Count) -> u64 {
-        let mut entries = Vec::from_iter(self.entries.iter_mut().map(|(key, it)| (&key.0, it)));
+    /// Returns the least and the most patients, and writes into `count` what that assumes.
+    pub(super) fn group(&mut self, count: &mut Count) -> Bounds {
+        let may_be_another = self.assign_owners(count);
+        let mut groups = Vec::from_iter(may_be_another.iter().map(|_| Vec::new()));
+        let mut unidentified = Vec::new();
+        for ((subject, device), entry) in &self.entries {
+            let sighting = Sighting {
+                subject,
+                device,
+                messages: entry.messages,
+            };
+            match entry.owner {
+                Some(owner) => groups[owner].push(sighting),
+                None => unidentified.push(sighting),
+            }
+        }
+
+        let mut total = bounds::of_unidentified(&unidentified, &groups);
+        for (owner, group) in groups.iter().enumerate() {
+            let people = bounds::of_group(group);
+            total.max += people.max;
+            if !may_be_another[owner] {
+                total.min += people.min;
+            }
+            if people.max > 1 {
+                self.shared.insert(owner);
+            }
+        }
+        count.shared_identifiers = self.shared.len() as u64;
+        total
+    }
+
+    /// Returns for each patient whether they have only numbers without an authority that several
+    /// authorities have, and so may be one of the others.
+    fn assign_owners(&mut self, count: &mut Count) -> Vec<bool> {
+        let entries = self.entries.iter_mut();
+        let entries = entries.map(|(key, entry)| (Vec::from_iter(key.0.identifying()), entry));
+        let mut entries = Vec::from_iter(entries.filter(|(list, _)| !list.is_empty()));
         // The longest lists come first, since they join the shorter ones.
         entries.sort_by_key(|(list, _)| std::cmp::Reverse(list.len()));
+
         let mut authorities = BTreeMap::<&str, BTreeSet<&str>>::new();
-        for id in entries
-            .iter()
-            .flat_map(|entry| entry.0)
-            .filter(|id| !id.authority.is_empty())
-        {
-            authorities
-                .entry(id.number.as_str())
-                .or_default()
-                .insert(id.authority.as_str());
+        let ids = entries.iter().flat_map(|(list, _)| list).copied();
+        for id in ids.filter(|id| !id.authority.is_empty()) {
+            let known = authorities.entry(id.number.as_str()).or_default();
+            known.insert(id.authority.as_str());
         }
+
         let mut patients = Vec::<BTreeSet<Key<'_>>>::new();
         let mut owners = BTreeMap::<Key<'_>, usize>::new();
         let mut matched = BTreeSet::new();
@@ -93,11 +136,13 @@ impl Register {
             let found = candidates
                 .into_iter()
                 .find(|at| !contradicts(&keys, &patients[*at]));
-            entry.owner = found.unwrap_or(patients.len());
+            let owner = found.unwrap_or(patients.len());
+            entry.owner = Some(owner);
             patients.extend(found.is_none().then(BTreeSet::new));
-            owners.extend(keys.iter().map(|key| (*key, entry.owner)));
-            patients[entry.owner].extend(keys);
+            owners.extend(keys.iter().map(|key| (*key, owner)));
+            patients[owner].extend(keys);
         }
+
         let mut numbers = BTreeSet::<&str>::new();
         for keys in &patients {
             count.patients_sharing_a_number +=
@@ -105,23 +150,31 @@ impl Register {
             numbers.extend(keys.iter().map(|key| key.1));
         }
         count.numbers_matched_without_authority = matched.len() as u64;
-        patients.len() as u64
+
+        let is_ambiguous = |key: &Key<'_>| key.0.is_empty() && authorities.contains_key(key.1);
+        patients
+            .iter()
+            .map(|keys| keys.iter().all(is_ambiguous))
+            .collect()
     }
 
     pub(super) fn csv(&self) -> String {
         let mut rows = BTreeMap::<_, (Entry, BTreeSet<&str>)>::new();
-        for ((list, device), entry) in &self.entries {
-            for id in list {
+        for ((subject, device), entry) in &self.entries {
+            // People who share an identifier get a row each, whose times lead to their messages.
+            let is_shared = entry.owner.is_none_or(|owner| self.shared.contains(&owner));
+            let person = is_shared.then_some(&subject.person);
+            for id in &subject.identifiers {
                 let row = rows
-                    .entry((entry.owner, id))
+                    .entry((entry.owner, id, person))
                     .or_insert((Entry::EMPTY, BTreeSet::new()));
                 row.0.add(*entry);
                 row.1.insert(device.as_str());
             }
         }
-        let rows = rows.into_iter().map(|((owner, id), (entry, devices))| {
+        let rows = rows.into_iter().map(|((owner, id, _), (entry, devices))| {
             vec![
-                (owner + 1).to_string(),
+                owner.map_or_else(String::new, |index| (index + 1).to_string()),
                 visible_value(&id.number).into_owned(),
                 visible_value(&id.authority).into_owned(),
                 Vec::from_iter(devices).join(" "),
@@ -144,7 +197,7 @@ impl Entry {
         first_ms: u64::MAX,
         last_ms: 0,
         messages: 0,
-        owner: 0,
+        owner: None,
     };
 
     fn add(&mut self, other: Self) {

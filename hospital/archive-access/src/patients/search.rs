@@ -5,7 +5,7 @@ use common::error::Error;
 use common::text::counted;
 use envelope::id::ObjectId;
 
-use super::Count;
+use super::count::Count;
 use super::extract::{Identifier, Message, typed_identifier};
 use super::prefilter::Prefilter;
 use super::register::Register;
@@ -84,7 +84,7 @@ impl Search {
         let shortfall = scan.run(reading).await?;
         Ok(Searched {
             shortfall,
-            people: register.group(&mut Count::default()),
+            people: register.group(&mut Count::default()).max,
             ..searched
         })
     }
@@ -92,7 +92,7 @@ impl Search {
     /// The patients of these messages who have the identifier, and the others.
     pub(super) fn split(&self, messages: Vec<Message>) -> (Message, Message) {
         let subjects = messages.into_iter().flatten();
-        subjects.partition(|subject| subject.iter().any(|id| self.matches(id)))
+        subjects.partition(|subject| subject.identifiers.iter().any(|id| self.matches(id)))
     }
 
     /// An authority that is not named may be any.
@@ -115,8 +115,8 @@ impl Searched {
         }
         if self.people > 1 {
             warnings.push(format!(
-                "up to {} people have this identifier: add its authority as NUMBER^^^AUTHORITY, or \
-                 select a device and a period",
+                "up to {} people may have this identifier: add its authority as \
+                 NUMBER^^^AUTHORITY, or select a device and a period",
                 self.people
             ));
         }

@@ -4,7 +4,7 @@ use protocols::testing::{associate, command, pdu, pdv, store};
 
 use super::extract::{Content, reader_of};
 use super::prefilter::Prefilter;
-use super::{Count, Patients, Register, Search, Unread};
+use super::{Count, Patients, Register, Search, Shortfall, Unread};
 
 fn read(protocol: &str, bytes: &[u8]) -> Content {
     reader_of(protocol).unwrap()(bytes, false)
@@ -15,8 +15,9 @@ fn outline(content: &Content) -> String {
     let mut text = String::new();
     for message in &content.messages {
         text += "[";
-        for list in message {
-            let ids = list
+        for subject in message {
+            let ids = subject
+                .identifiers
                 .iter()
                 .map(|id| format!("{}@{}", id.number, id.authority));
             text += &format!("({})", Vec::from_iter(ids).join(" "));
@@ -129,10 +130,11 @@ fn every_assumption_of_the_count_is_reported() {
         ("1^^^H 2^^^X 2^^^X~1^^^H 1^^^H~3^^^Y", (1, 0, 0)),
         ("1^^^H 1 2", (2, 1, 0)),
         ("1^^^H 1^^^X 1", (3, 0, 2)),
-        ("1^^^H~0^^^S 2^^^H~0^^^S 1^^^H", (2, 0, 1)),
+        ("1^^^H~5^^^S 2^^^H~5^^^S 1^^^H", (2, 0, 1)),
+        ("1^^^H~0^^^S 2^^^H~0^^^S 1^^^H", (2, 0, 0)),
     ] {
         let mut count = Count::default();
-        let patients = register(fields).group(&mut count);
+        let patients = register(fields).group(&mut count).max;
         let matched = count.numbers_matched_without_authority;
         assert_eq!(
             (patients, matched, count.patients_sharing_a_number),
@@ -161,7 +163,7 @@ fn with_plain_text_no_patient_is_an_unknown_number() {
 
 #[test]
 fn no_identifier_is_a_formula() {
-    let csv = register("=1^^^H =1^^^H").csv();
+    let csv = count_of("=1^^^H =1^^^H").csv();
     assert!(
         csv.contains("\n1,'=1,H,mon-1,") && csv.ends_with(",2\n"),
         "{csv}"
@@ -241,4 +243,100 @@ fn a_search_needs_one_identifier_that_its_reason_does_not_have() {
         assert_eq!(refusal.is_none(), is_accepted, "{typed}");
         assert!(refusal.is_none_or(|it| !it.message().contains("4711")));
     }
+}
+
+/// A message for each PID, from its third field on; `/` begins those of another device.
+fn count_of(fields: &str) -> Patients {
+    let mut patients = Patients::default();
+    for (number, of_device) in (1..).zip(fields.split(" / ")) {
+        for field in of_device.split(' ') {
+            let kind = if field.contains("MRG") {
+                "ADT^A40"
+            } else {
+                "ORU^R01"
+            };
+            let content = read("hl7", &hl7(kind, &format!("PID|||{field}")));
+            patients
+                .add(content.messages, &format!("mon-{number}"), 0)
+                .unwrap();
+        }
+    }
+    patients.conclude(Shortfall::default());
+    patients
+}
+
+#[test]
+fn a_count_is_complete_only_if_no_identifier_may_be_shared() {
+    // The least, the most, and whether it is complete.
+    for (fields, expected) in [
+        (
+            "1||Ash^Ann||19500111 / 1||ASH^ANN^B||195001111200",
+            (1, 1, true),
+        ),
+        ("1||Ash^Ann||19500111 1||Ash^Ann 1", (1, 1, true)),
+        ("1^^^H / 1^^^H", (1, 1, true)),
+        ("1^^^A~000-00^^^S 2^^^B~000-00^^^S", (2, 2, true)),
+        ("1||Ash||19500111 / 1||Elm||19600222", (2, 2, false)),
+        (
+            "1^^^A~77^^^S||Ash||19500111 2^^^B~77^^^S||Elm||19600222",
+            (2, 2, false),
+        ),
+        ("1||Ash||19500111 1||Elm||19500111", (1, 2, false)),
+        ("1||Ash 1||Elm", (1, 2, false)),
+        ("1|||||F 1|||||M", (1, 2, false)),
+        ("1 2 / 1 2", (2, 4, false)),
+        ("1^^^H 1^^^X 1", (2, 3, false)),
+        ("7||Trauma||19000101 1||Ash||19500111\rMRG|7", (1, 2, false)),
+        (
+            "Unknown||Ash||19500111 N/A||Elm||19600222 ||Elm||19600222",
+            (2, 2, false),
+        ),
+        ("UNKNOWN UNKNOWN 0000", (1, 3, false)),
+        ("1||Ash||19500111 UNKNOWN||Ash||19500111", (1, 1, false)),
+        ("1 UNKNOWN||Ash||19500111", (1, 2, false)),
+    ] {
+        let count = count_of(fields).count;
+        let found = (
+            count.patients.unwrap(),
+            count.patients_max.unwrap(),
+            count.is_complete,
+        );
+        assert_eq!(found, expected, "{fields}");
+    }
+}
+
+#[test]
+fn a_person_is_the_same_in_each_protocol() {
+    let person = |protocol: &str, bytes: &[u8]| read(protocol, bytes).messages[0][0].person.clone();
+    let expected = person("hl7", &hl7("ADT^A01", "PID|||7||Ash^Jo~Elm^Jo||19500111|F"));
+    assert!(expected.has_name_and_birth());
+
+    let data_set =
+        b"\x10\0\x10\0PN\x06\0ASH^JO\x10\0\x30\0DA\x08\x0019500111\x10\0\x40\0CS\x02\0F ";
+    assert!(person("dicom", &store(data_set, 6)) == expected);
+    assert!(person("astm", b"H|\\^&\rP|1|7|||Ash^Jo||19500111|F\r") == expected);
+}
+
+#[test]
+fn traffic_past_ward_leaves_no_upper_bound() {
+    let mut patients = count_of("1||Ash 1||Elm");
+    assert_eq!(patients.count.headline(), "at least 1 patient, at most 2");
+
+    patients.add_unread(Unread::PastWard, 1);
+    assert_eq!(patients.count.headline(), "at least 1 patient");
+    let details = patients.count.details().join("\n");
+    assert!(
+        details.contains("at most 2 patients in what was read"),
+        "{details}"
+    );
+}
+
+#[test]
+fn people_who_share_an_identifier_have_a_row_each_without_their_names() {
+    let csv = count_of("7||Ash 7||Ash 7||Elm UNKNOWN||Oak").csv();
+    assert_eq!(csv.matches("\n1,7,,mon-1,").count(), 2, "{csv}");
+    assert!(
+        csv.contains("\n,UNKNOWN,") && !csv.to_uppercase().contains("ASH"),
+        "{csv}"
+    );
 }

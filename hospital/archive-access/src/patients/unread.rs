@@ -41,6 +41,8 @@ pub enum Unread {
     UnanchoredCore,
     NoPayloads,
     Store,
+    PastWard,
+    Collector,
 }
 
 impl Unread {
@@ -59,6 +61,8 @@ impl Unread {
             Self::OtherCore => "other core gateways, which may have their own archive",
             Self::Plaintext => "devices that sent plain text then, or up to a day before",
             Self::Archive => "archives that could not be opened",
+            Self::PastWard => "devices that had connections past Ward then",
+            Self::Collector => "devices of which the collector cannot say what went past Ward",
             Self::NoPayloads => "devices that archive no payloads",
             Self::Store => "archives in a store, which may lack the newest segments",
             Self::UnanchoredCore => {
@@ -79,7 +83,8 @@ impl Shortfall {
     /// One for each cause.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         self.unread.iter().map(|(cause, count)| {
-            let is_uncertain = [Unread::UnanchoredCore, Unread::Store].contains(cause);
+            let is_uncertain =
+                [Unread::UnanchoredCore, Unread::Store, Unread::Collector].contains(cause);
             let perhaps = if is_uncertain { "perhaps " } else { "" };
             format!(
                 "{perhaps}not read: {}: {}",

@@ -21,6 +21,7 @@ mod search;
 mod selection;
 mod show;
 pub(crate) mod stats;
+mod unarchived;
 pub(crate) mod verify;
 
 use clap::Subcommand;
@@ -68,8 +69,9 @@ pub(crate) enum ArchiveVerb {
     ///
     /// It prints only numbers; identifiers go to --out. The identifiers of one PID-3 are one
     /// patient. A number without an authority counts as the same number with one, unless several
-    /// authorities have it. If something was not read, or a message about a patient has no
-    /// identifier, it says "at least" and the exit status is 1.
+    /// authorities have it. If something was not read or went past Ward, or a patient has no
+    /// identifier of their own, it says "at least" and the exit status is 1. It also says "at most"
+    /// if all was read.
     Patients(PatientsArguments),
     /// Send a device's archived HL7 messages or DICOM images to a receiver again.
     ///
