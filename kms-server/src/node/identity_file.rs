@@ -78,7 +78,7 @@ impl IdentityFile {
     /// When it is unreadable, malformed or of a newer format.
     pub(crate) fn load(data_dir: &Path) -> Result<Option<Self>, NodeError> {
         let path = data_dir.join(FILE);
-        let text = match std::fs::read_to_string(&path) {
+        let text = match sys::text::read(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(file_error(path, "cannot be read", Some(error))),

@@ -85,7 +85,7 @@ impl S3Store {
     #[must_use]
     pub fn beside(dir: &Path) -> Option<Self> {
         let path = dir.join(STORE_FILE);
-        let text = std::fs::read_to_string(&path).ok()?;
+        let text = sys::text::read(&path).ok()?;
         let settings = toml::from_str(&text).ok().map(Self::new);
         let Some(Ok(store)) = settings else {
             tracing::warn!(path = %path.display(), "it names no store; restart the gateway");

@@ -1,6 +1,7 @@
 //! Reads text files that people write: settings and policies, as whatever editor saved them.
 
-use std::io::{self, ErrorKind};
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
 /// Reads a file as text. A byte order mark is no part of it, and with one UTF-16 is read too, which
@@ -8,10 +9,36 @@ use std::path::Path;
 ///
 /// # Errors
 ///
-/// When the file cannot be read. `InvalidData`, with the line, when it is in another charset, which
-/// cannot be determined.
+/// As [`read_bytes`]. `InvalidData`, with the line, when it is in another charset, which cannot be
+/// determined.
 pub fn read(path: &Path) -> io::Result<String> {
-    decode(std::fs::read(path)?)
+    decode(read_bytes(path)?)
+}
+
+/// Reads a file of settings, certificates or keys as it is.
+///
+/// # Errors
+///
+/// When the file cannot be read. `FileTooLarge` when it has more than any such file has.
+pub fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
+    let too_large = || {
+        let mib = FILE_BYTES_MAX >> 20;
+        let problem = format!("it has more than {mib} MiB; check that it is the right file");
+        io::Error::new(ErrorKind::FileTooLarge, problem)
+    };
+    let file = File::open(path)?;
+    let size = file.metadata()?.len();
+    if size > FILE_BYTES_MAX {
+        return Err(too_large());
+    }
+
+    // A buffer that grows leaves copies of a secret. A pipe or a device states no size.
+    let mut bytes = Vec::with_capacity(size as usize);
+    file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        return Err(too_large());
+    }
+    Ok(bytes)
 }
 
 /// For PEM, PINs and credentials, in which other charsets do no harm: converts UTF-16 to UTF-8, and
@@ -56,9 +83,21 @@ fn utf_8(bytes: Vec<u8>) -> io::Result<String> {
     })
 }
 
+/// Enough for a gateway's settings with tens of thousands of routes.
+const FILE_BYTES_MAX: u64 = 32 << 20;
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_huge_or_endless_file_is_refused() {
+        let huge = tempfile::NamedTempFile::new().unwrap();
+        huge.as_file().set_len(8 << 30).unwrap();
+        for path in [huge.path(), Path::new("/dev/zero")] {
+            assert_eq!(read(path).unwrap_err().kind(), ErrorKind::FileTooLarge);
+        }
+    }
 
     #[test]
     fn what_editors_save_is_read_and_another_charset_is_named_with_its_line() {

@@ -14,7 +14,7 @@ use crate::runtime;
 pub(crate) fn report(global: &GlobalOptions, config: Option<&Path>) -> Report {
     let mut report = Report::default();
     cluster(&mut report, global);
-    if std::fs::read_to_string(CONSOLE_OPTIONS).is_ok_and(|text| admits_every_account(&text)) {
+    if sys::text::read(CONSOLE_OPTIONS.as_ref()).is_ok_and(|text| admits_every_account(&text)) {
         report.warn(
             "console",
             "with --listen and without --oidc-require, every account of the provider can log in",

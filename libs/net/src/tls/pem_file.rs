@@ -51,10 +51,12 @@ fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
 }
 
 fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
-    std::fs::read(path).map(Zeroizing::new).map_err(|error| {
-        let message = format!("cannot read {}: {error}", path.display());
-        Error::new(Reason::InvalidArgument, message)
-    })
+    sys::text::read_bytes(path)
+        .map(Zeroizing::new)
+        .map_err(|error| {
+            let message = format!("cannot read {}: {error}", path.display());
+            Error::new(Reason::InvalidArgument, message)
+        })
 }
 
 /// Without the parser's error, which quotes the file.

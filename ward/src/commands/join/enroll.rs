@@ -292,7 +292,7 @@ async fn gateway(
     if role == kms_client::model::GatewayRole::Edge {
         // Only now, so that a call that has failed can be repeated with other options for a box.
         let new_text = arguments.inline.settings(&file.text())?;
-        if std::fs::read_to_string(&settings).is_ok_and(|text| text == file.text()) {
+        if sys::text::read(&settings).is_ok_and(|text| text == file.text()) {
             home.write(&settings, &new_text)?;
         }
         let replacement = Replacement {

@@ -145,7 +145,7 @@ impl Plan {
         let root = &arguments.system_root;
         let home = ProcessFolder::create(out)?;
         let path = home.join("gateway.toml");
-        let text = std::fs::read_to_string(&path);
+        let text = sys::text::read(&path);
         let text = text.map_err(|error| Failure::io(path.display(), &error))?;
         let text = settings(&text, &self.interfaces, &arguments.core);
         home.write(&path, &text)?;

@@ -68,7 +68,7 @@ impl Replacement<'_> {
     async fn decide(&self) -> Result<Option<String>, Failure> {
         let settings = self.home.join("gateway.toml");
         let stored = self.home.join(STORED);
-        let is_new = std::fs::read_to_string(&settings).is_ok_and(|text| text == self.new_text);
+        let is_new = sys::text::read(&settings).is_ok_and(|text| text == self.new_text);
         if !is_new && self.accepted.is_none() && !stored.exists() {
             return Ok(None);
         }
