@@ -60,7 +60,7 @@ pub use config::{BoundsSection, Config, ConfigFile, OpsSection};
 pub use feeds::FeedBounds;
 pub use feeds::address::TaxiiCollection;
 pub use feeds::folder::FolderFile;
-pub use feeds::limits::{BATCH_BYTES, BATCH_FILES_MAX};
+pub use feeds::limits::{BATCH_BYTES, BATCH_FILES_MAX, DOCUMENTS_MAX, UPLOADED_RECORDS_MAX};
 pub use known::known_store;
 pub use limits::STOP_MAX;
 pub use process::run;

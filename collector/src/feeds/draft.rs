@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use advisories::Document;
+use advisories::{Document, Makers};
 use collector_api::event::EventKind;
 use collector_api::v1::{Event, FeedContent, UploadFeedFilesResponse};
 use common::error::Error;
@@ -110,6 +110,8 @@ impl Draft {
         }
         feed.added_ms = feed.added_ms.max(former.added_ms + 1);
         feed.status.last_success_ms = former.status.last_success_ms;
+        feed.status.other_records = former.status.other_records;
+        feed.status.makers.clone_from(&former.status.makers);
         entry.feed = feed;
         Ok(())
     }
@@ -134,6 +136,29 @@ impl Draft {
         }
         let content = Some(content);
         Ok(UploadFeedFilesResponse { content, remarks })
+    }
+
+    /// Counts the CVE records that one part of a folder's upload has left out.
+    pub(crate) fn count_left_out(
+        &mut self,
+        folder_part: u32,
+        count: u64,
+        makers: &Makers,
+    ) -> Result<(), Error> {
+        let feed = &mut self.entry()?.feed;
+        // The scans of a followed folder count for themselves.
+        if feed.source != FeedSource::Copy {
+            return Ok(());
+        }
+
+        let status = &mut feed.status;
+        if folder_part == 1 {
+            status.other_records = 0;
+            status.makers.clone_from(makers.names());
+        }
+        status.other_records += count;
+        status.makers.retain(|name| makers.names().contains(name));
+        Ok(())
     }
 
     /// Removes the feed, or only one advisory. Returns what is removed.

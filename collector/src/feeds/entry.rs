@@ -83,7 +83,10 @@ impl Entry {
     }
 
     pub(super) fn content(&self) -> FeedContent {
-        let mut content = FeedContent::default();
+        let mut content = FeedContent {
+            other_records: self.feed.status.other_records,
+            ..FeedContent::default()
+        };
         for parsed in self.documents.values() {
             count(&mut content, &parsed.document, false);
         }
@@ -123,7 +126,8 @@ impl NewFile {
         let validators = self.validators;
         let parsed = self.content.and_then(|content| {
             let sha256 = sha256(&content);
-            let document = known(&sha256).map_or_else(|| advisories::parse(&content), Ok);
+            let parse = || advisories::parse(&content).map(Document::packed);
+            let document = known(&sha256).map_or_else(parse, Ok);
             let parsed = Parsed {
                 name: name.clone(),
                 validators: validators.clone(),

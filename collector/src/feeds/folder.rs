@@ -11,7 +11,7 @@ use collector_api::v1::FileHash;
 use common::error::Error;
 
 use super::entry::sha256;
-use super::limits::{DOCUMENTS_MAX, FOLDER_ENTRIES_MAX, PATH_BYTES_MAX};
+use super::limits::{DOCUMENTS_MAX, FOLDER_ENTRIES_MAX, PATH_BYTES_MAX, UPLOADED_RECORDS_MAX};
 
 /// A file that may contain advisories.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(crate) type FileVersion = (u64, u64, [i64; 4]);
 
 impl FolderFile {
     /// Lists the `.json`, `.csv` and `.gz` files in and below a folder, by name. Hidden entries and
-    /// the indexes of CSAF and MISP are left out, and links to folders are not followed.
+    /// the indexes of CSAF, CVE and MISP are left out, and links to folders are not followed.
     ///
     /// # Errors
     ///
@@ -44,11 +44,23 @@ impl FolderFile {
     /// The same.
     pub fn list_reporting(
         root: &Path,
-        mut skip: impl FnMut(&Path, &'static str),
+        skip: impl FnMut(&Path, &'static str),
     ) -> io::Result<Vec<Self>> {
         let mut files = Vec::new();
+        Self::walk(root, skip, |file| files.push(file))?;
+        files.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(files)
+    }
+
+    /// Passes the same files to `each`, in any order, so that they need not all be in memory.
+    pub(crate) fn walk(
+        root: &Path,
+        mut skip: impl FnMut(&Path, &'static str),
+        mut each: impl FnMut(Self),
+    ) -> io::Result<()> {
         let mut folders = vec![root.to_owned()];
         let mut entries = 0;
+        let mut documents = 0;
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder)? {
                 let entry = entry?;
@@ -56,8 +68,11 @@ impl FolderFile {
                 let name = entry.file_name();
                 let name = name.to_string_lossy().to_lowercase();
                 entries += 1;
-                if entries > FOLDER_ENTRIES_MAX || files.len() > DOCUMENTS_MAX {
-                    let message = format!("it has more than {DOCUMENTS_MAX} files; name a part");
+                if entries > FOLDER_ENTRIES_MAX || documents > DOCUMENTS_MAX {
+                    let message = format!(
+                        "it has more than {DOCUMENTS_MAX} files, or {FOLDER_ENTRIES_MAX} with CVE \
+                         records; name a part"
+                    );
                     return Err(io::Error::new(io::ErrorKind::InvalidData, message));
                 }
                 if name.starts_with('.') || name == "lost+found" {
@@ -71,7 +86,10 @@ impl FolderFile {
                 } else {
                     match entry.metadata() {
                         Ok(metadata) => match Self::new(root, path.clone(), &metadata) {
-                            Some(file) => files.push(file),
+                            Some(file) => {
+                                documents += usize::from(!file.has_name_of_record());
+                                each(file);
+                            }
                             None => skip(&path, "no regular file"),
                         },
                         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -80,8 +98,14 @@ impl FolderFile {
                 }
             }
         }
-        files.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(files)
+        Ok(())
+    }
+
+    /// Whether it is named as the files of the CVE list are.
+    #[must_use]
+    pub fn has_name_of_record(&self) -> bool {
+        let name = self.name.rsplit('/').next().unwrap_or_default();
+        name.starts_with("CVE-") && name.ends_with(".json")
     }
 
     /// A file that was named by itself, which may be a link or a pipe.
@@ -111,7 +135,8 @@ impl FolderFile {
         if self.name.len() > PATH_BYTES_MAX {
             return Err(Error::invalid("its path is too long; move it"));
         }
-        let mut content = Vec::new();
+        let (_, size, _) = self.version;
+        let mut content = Vec::with_capacity(FILE_BYTES_MAX.min(size as usize));
         let limit = FILE_BYTES_MAX as u64 + 1;
         let read = File::open(&self.path).and_then(|it| it.take(limit).read_to_end(&mut content));
         read.map_err(|error| Error::invalid(format!("it cannot be read: {error}")))?;
@@ -154,10 +179,34 @@ impl FolderFile {
 /// Whether this host has exactly these files in a folder, and one of them is readable.
 pub(crate) fn has_files(root: &Path, expected: &[FileHash]) -> bool {
     let files = FolderFile::list(root).unwrap_or_default();
-    let mut pairs = files.iter().zip(expected);
     root.is_absolute()
         && expected.iter().any(|it| !it.sha256.is_empty())
-        && files.len() == expected.len()
+        && are_same(&files, expected)
+}
+
+/// Whether this host has so many CVE records in a folder, and exactly these other files.
+pub(crate) fn has_records(root: &Path, record_files: u64, expected: &[FileHash]) -> bool {
+    if !root.is_absolute() || record_files <= UPLOADED_RECORDS_MAX {
+        return false;
+    }
+
+    let mut records = 0_u64;
+    let mut others = Vec::new();
+    let add = |file: FolderFile| {
+        if file.has_name_of_record() {
+            records += 1;
+        } else {
+            others.push(file);
+        }
+    };
+    let walked = FolderFile::walk(root, |_, _| {}, add);
+    others.sort_by(|one, other| one.name.cmp(&other.name));
+    walked.is_ok() && records == record_files && are_same(&others, expected)
+}
+
+fn are_same(files: &[FolderFile], expected: &[FileHash]) -> bool {
+    let mut pairs = files.iter().zip(expected);
+    files.len() == expected.len()
         && pairs.clone().all(|(file, hash)| file.name == hash.name)
         && pairs.all(|(file, hash)| file.hash(file.read().ok().as_deref()) == *hash)
 }
@@ -170,10 +219,12 @@ pub(super) fn too_large() -> String {
 }
 
 fn skip_reason(name: &str) -> Option<&'static str> {
-    const INDEXES: [&str; 7] = [
+    const INDEXES: [&str; 9] = [
         "aggregator.json",
         "changes.csv",
         "deletions.csv",
+        "delta.json",
+        "deltalog.json",
         "hashes.csv",
         "manifest.json",
         "provider-metadata.json",

@@ -8,7 +8,7 @@ use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 pub(crate) const FEEDS_MAX: usize = 256;
 /// Of all feeds together; also the files of one folder, and the links of one address.
-pub(crate) const DOCUMENTS_MAX: usize = 50_000;
+pub const DOCUMENTS_MAX: usize = 50_000;
 /// Of all feeds together, and at most a quarter of the store.
 pub(crate) const STORED_BYTES_MAX: u64 = 512 << 20;
 /// A file with fewer scores, as from FIRST's API, does not replace a complete one.
@@ -31,7 +31,17 @@ pub const BATCH_BYTES: usize = 8 << 20;
 pub(crate) const SCAN_INTERVAL: Duration = Duration::from_millis(1_500);
 /// A scan that takes longer, as on a file server that is away, is reported.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(120);
-pub(crate) const FOLDER_ENTRIES_MAX: usize = 4 * DOCUMENTS_MAX;
+/// A scan reads files for so long, and leaves the rest to the next.
+pub(crate) const SCAN_READING_MAX: Duration = Duration::from_secs(30);
+/// With CVE records, which do not count towards `DOCUMENTS_MAX` until they are stored.
+pub(crate) const FOLDER_ENTRIES_MAX: usize = 900_000;
+/// A folder with more CVE records is uploaded only if the collector cannot read it itself.
+pub const UPLOADED_RECORDS_MAX: u64 = 1_000;
+
+/// The pause after a scan without changes: a millisecond for each CVE record.
+pub(crate) fn scan_pause(record_files: u64) -> Duration {
+    SCAN_INTERVAL.max(Duration::from_millis(record_files))
+}
 
 // Addresses.
 

@@ -11,6 +11,8 @@ mod entry;
 pub(crate) mod folder;
 pub(crate) mod limits;
 mod registry;
+pub(crate) mod scan;
+mod selection;
 mod status;
 mod views;
 

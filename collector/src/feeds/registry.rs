@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use advisories::{Catalog, Indicators};
+use advisories::{Catalog, Indicators, Makers, Product, WorkingSet};
 use common::error::Error;
 use tokio::sync::Notify;
 
 use super::draft::Draft;
 use super::entry::{Entry, NewFile, ParsedFile, id_in};
 use super::limits::STORED_BYTES_MAX;
+use super::selection::Selection;
 use crate::store::Reader;
 
 /// What is committed. Whoever changes it holds the collector's writer.
@@ -17,7 +18,10 @@ pub(crate) struct Feeds {
     entries: Mutex<BTreeMap<String, Arc<Entry>>>,
     catalog: Mutex<Arc<Catalog>>,
     /// Held while a catalog is built, so that an older one cannot replace a newer one.
-    building: Mutex<()>,
+    building: Mutex<WorkingSet>,
+    /// The products of the inventory, and their makers; empty until the first evaluation.
+    products: Mutex<Arc<HashSet<Product>>>,
+    makers: Mutex<Arc<Makers>>,
     bytes_max: u64,
     /// Notified when a feed was added, changed or removed.
     pub(crate) changed: Notify,
@@ -53,6 +57,8 @@ impl Feeds {
             entries: Mutex::new(entries),
             catalog: Mutex::default(),
             building: Mutex::default(),
+            products: Mutex::default(),
+            makers: Mutex::default(),
             bytes_max: STORED_BYTES_MAX.min(store_bytes_max / 4),
             changed: Notify::new(),
         };
@@ -63,6 +69,34 @@ impl Feeds {
     /// The documents of all feeds. It is another `Arc` after each change of them.
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         Arc::clone(&locked(&self.catalog))
+    }
+
+    /// The catalog in which all CVE records that concern the inventory's products are unpacked.
+    pub(crate) fn catalog_for(&self, products: HashSet<Product>) -> Arc<Catalog> {
+        if **locked(&self.products) == products {
+            return self.catalog();
+        }
+        *locked(&self.makers) = Arc::new(Makers::new(products.iter().map(Product::maker)));
+        *locked(&self.products) = Arc::new(products);
+
+        let entries = self.entries();
+        let documents = entries.iter().flat_map(|it| it.documents.values());
+        let mut advisories = documents.filter_map(|parsed| parsed.advisory());
+        if advisories.any(|advisory| advisory.is_cve_record()) {
+            self.publish();
+        }
+        self.catalog()
+    }
+
+    pub(crate) fn makers(&self) -> Arc<Makers> {
+        Arc::clone(&locked(&self.makers))
+    }
+
+    pub(crate) fn selection(&self) -> Selection {
+        Selection {
+            makers: self.makers(),
+            entries: self.entries(),
+        }
     }
 
     /// All feeds, by name.
@@ -108,10 +142,14 @@ impl Feeds {
 
     /// Builds the catalog again. Call it without the writer.
     pub(crate) fn publish(&self) {
-        let _building = locked(&self.building);
+        let mut working_set = locked(&self.building);
         let entries = self.entries();
         let documents = entries.iter().flat_map(|it| it.documents.values());
-        let catalog = Catalog::new(documents.map(|it| it.document.clone()));
+        let mut documents: Vec<_> = documents.map(|it| it.document.clone()).collect();
+        let products = Arc::clone(&locked(&self.products));
+        working_set.unpack(&mut documents, &products);
+
+        let catalog = Catalog::new(documents);
         let mut indicators = Indicators::default();
         for entry in &entries {
             let files = entry.documents.values().filter_map(|it| it.indicators());

@@ -3,13 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use advisories::Document;
+use advisories::{Document, Makers};
 use common::status::Status;
-use common::text::counted_ungrouped;
+use common::text::{counted_ungrouped, first_of};
 use common::time::age_of;
 
 use super::entry::Entry;
-use super::limits::{ATTEMPT_TIMEOUT, COPY_OLD_MS, SCAN_TIMEOUT, SCORES_OLD_MS};
+use super::limits::{ATTEMPT_TIMEOUT, COPY_OLD_MS, SCAN_TIMEOUT, SCORES_OLD_MS, scan_pause};
 use crate::model::FeedSource;
 
 impl Entry {
@@ -41,7 +41,10 @@ impl Entry {
         }
         let (seen, age_max) = match &self.feed.source {
             FeedSource::Copy => ("files were added", Duration::from_millis(COPY_OLD_MS)),
-            FeedSource::Folder => ("the folder was read", SCAN_TIMEOUT),
+            FeedSource::Folder => {
+                let files = stored.other_records + self.documents.len() as u64;
+                ("the folder was read", SCAN_TIMEOUT + scan_pause(files))
+            }
             FeedSource::Address(address) => (
                 "the address was read",
                 Duration::from_millis(address.every_ms) + ATTEMPT_TIMEOUT,
@@ -50,8 +53,28 @@ impl Entry {
         Status::observed(seen, age_of(self.read_ms(), now_ms), age_max)
     }
 
+    /// What is missing if the inventory has got a maker since CVE records were left out.
+    pub(super) fn unsearched(&self, makers: &Makers) -> Option<String> {
+        const NAMED_MAX: usize = 5;
+        let stored = &self.feed.status;
+        let new: Vec<&String> = makers.names().difference(&stored.makers).collect();
+        if stored.other_records == 0 || new.is_empty() {
+            return None;
+        }
+
+        let names = first_of(&new, NAMED_MAX);
+        let next = if self.feed.source == FeedSource::Folder {
+            "the collector is reading them again"
+        } else {
+            "add its folder again"
+        };
+        Some(format!(
+            "its CVE records were not searched for {names}; {next}"
+        ))
+    }
+
     fn gap(&self, now_ms: u64) -> Option<String> {
-        if self.documents.is_empty() {
+        if self.documents.is_empty() && self.feed.status.other_records == 0 {
             return Some("it has no document".to_owned());
         }
         if self.feed.status.missing_files > 0 {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use advisories::{Advisory, Catalog, Document};
+use advisories::{Advisory, Catalog, Document, Makers};
 use collector_api::v1;
 use common::feed::{FeedKind, FeedState};
 use common::status::Status;
@@ -23,7 +23,7 @@ impl Feeds {
         let catalog = self.catalog();
         self.entries()
             .iter()
-            .map(|entry| view(entry, &catalog, now_ms))
+            .map(|entry| view(entry, &catalog, &self.makers(), now_ms))
             .collect()
     }
 
@@ -31,6 +31,13 @@ impl Feeds {
     pub(crate) fn warnings(&self, now_ms: u64) -> Vec<String> {
         let feeds = self.list(now_ms);
         let mut warnings: Vec<_> = feeds.iter().filter_map(|it| warning(it, now_ms)).collect();
+        for entry in self.entries() {
+            if let Some(missing) = entry.unsearched(&self.makers()) {
+                let name = &entry.feed.name;
+                warnings.push(format!("The feed {name} is incomplete: {missing}."));
+            }
+        }
+
         let contents = feeds.iter().filter_map(|it| it.content.as_ref());
         let kev_ms = contents.clone().filter_map(|it| it.kev_ms).max();
         let epss_ms = contents.filter_map(|it| it.epss_ms).max();
@@ -90,7 +97,7 @@ impl Feeds {
     }
 }
 
-fn view(entry: &Entry, catalog: &Catalog, now_ms: u64) -> v1::Feed {
+fn view(entry: &Entry, catalog: &Catalog, makers: &Makers, now_ms: u64) -> v1::Feed {
     let feed = &entry.feed;
     let status = &entry.feed.status;
     let (kind, proxy, every_ms) = match &feed.source {
@@ -107,7 +114,10 @@ fn view(entry: &Entry, catalog: &Catalog, now_ms: u64) -> v1::Feed {
         .values()
         .filter(|(file, _)| !status.remarks.contains_key(file));
     let unreadable = unreadable.map(|(file, problem)| Remark::refusal(problem.clone()).view(file));
-    let health = entry.status(now_ms);
+    let health = match (entry.status(now_ms), entry.unsearched(makers)) {
+        (Status::Good(_), Some(missing)) => Status::unknown(missing),
+        (health, _) => health,
+    };
     let state = match health {
         Status::Good(_) => FeedState::Ok,
         Status::Bad { .. } => FeedState::Failing,

@@ -1,6 +1,6 @@
 //! A feed and its files, as the store has them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use collector_api::v1::FileRemark;
@@ -64,6 +64,9 @@ pub(crate) struct FeedStatus {
     /// By file.
     pub(crate) remarks: BTreeMap<String, Remark>,
     pub(crate) missing_files: u64,
+    /// How many CVE records are left out, since they name none of `makers`.
+    pub(crate) other_records: u64,
+    pub(crate) makers: BTreeSet<String>,
 }
 
 /// Why a file is refused, or does not apply.

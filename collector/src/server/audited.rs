@@ -29,7 +29,11 @@ impl Audited for v1::UploadFeedFilesRequest {
 
 impl Audited for v1::FollowFolderRequest {
     fn describe(&self) -> Vec<String> {
-        vec![format!("follow feed={}", cut(&self.feed))]
+        let mut summary = format!("follow feed={}", cut(&self.feed));
+        if !self.origin.is_empty() {
+            summary += &format!(" from={}", cut(&self.origin));
+        }
+        vec![summary]
     }
 }
 

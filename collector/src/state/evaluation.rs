@@ -11,8 +11,8 @@ use common::reason::Reason;
 use common::time::DAY_MS;
 use findings::Rating;
 use findings::evaluation::{
-    Identities, Input, Register, evaluate, list, observed_devices, own_address_warnings, refused,
-    totals,
+    Identities, Input, Register, evaluate, list, matched_products, observed_devices,
+    own_address_warnings, refused, totals,
 };
 use findings::limits::OCCURRENCES_MAX;
 use inventory::{Observed, Snapshot};
@@ -311,7 +311,8 @@ impl Collector {
         let patches = &declarations.patches;
         let clock = self.clock.read();
         let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
-        let catalog = self.feeds.catalog();
+        let snapshot = Snapshot::join_owned(&declarations.declared, observed);
+        let catalog = self.feeds.catalog_for(matched_products(&snapshot));
         let unreadable = self.feeds.unreadable_ids();
         self.store_contacts(&mut hosts, catalog.indicators(), now_ms)?;
         let identities = Identities::new(&self.evaluator.register(), &catalog, unreadable);
@@ -321,7 +322,7 @@ impl Collector {
             disks: &self.disks.latest(),
             hosts: &hosts,
             controls: &declarations.controls,
-            snapshot: &Snapshot::join_owned(&declarations.declared, observed),
+            snapshot: &snapshot,
             catalog: &catalog,
             identities: &identities,
             decisions: &declarations.decisions,
@@ -340,6 +341,16 @@ impl Collector {
         drop(register);
         *locked(&self.evaluator.indicator_coverage) = Some(IndicatorCoverage::of(&input));
         self.export_metrics(&totals, &input);
+        self.save_totals(totals, stored, now_ms)
+    }
+
+    /// Stores the totals once a day, and whenever they change.
+    fn save_totals(
+        &self,
+        totals: v1::FindingTotals,
+        stored: &mut v1::FindingTotals,
+        now_ms: u64,
+    ) -> Result<(), Error> {
         let is_same_day = stored.time_ms / DAY_MS == now_ms / DAY_MS;
         let counts = v1::FindingTotals {
             time_ms: stored.time_ms,

@@ -17,6 +17,8 @@
 //! * Names of vendors and models: `name/`
 //! * Further conditions, such as an operating system: `condition/`
 //! * Whether an advisory names a fix: `remedy/`
+//! * Which CVE records are selected: `name/makers.rs`; which are in memory: `working_set.rs`
+//! * When the support of operating systems ends: `support/`
 //! * The index of indicators: `indicator/`
 //! * What proves that a product is not affected: `assess/proof.rs`
 
@@ -31,11 +33,14 @@ mod limits;
 mod model;
 mod name;
 mod remedy;
+mod support;
 mod text;
 mod version;
+mod working_set;
 
 pub use catalog::{Catalog, Scope};
 pub use entry::{EntrySummary, Reading, Status};
+pub use formats::cve::CveRecord;
 pub use formats::parse;
 pub use indicator::{Indicator, IndicatorFile, IndicatorState, Indicators, Listing, Observable};
 pub use limits::FILE_BYTES_MAX;
@@ -43,5 +48,8 @@ pub use model::{
     Advisory, Assessment, Content, Document, Epss, Kev, ParseError, Product, Remediation,
     RemediationKind, Rows, Verdict, Vulnerability,
 };
+pub use name::Makers;
 pub use remedy::Remedy;
+pub use support::{Release, SupportDates, SupportEnd, Systems};
 pub use version::compare_versions;
+pub use working_set::WorkingSet;

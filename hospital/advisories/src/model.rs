@@ -7,12 +7,13 @@ use serde::Serialize;
 
 use crate::entry::{Entry, EntrySummary, Mentions, Reservations};
 use crate::indicator::IndicatorFile;
-use crate::name::Term;
+use crate::name::{Term, Vendor};
+use crate::support::SupportDates;
 
 /// The content of one file. Cheap to clone.
 #[derive(Debug, Clone)]
 pub enum Document {
-    /// CSAF or OSV.
+    /// CSAF, OSV or a CVE record.
     Advisory(Arc<Advisory>),
     /// CISA's catalog of known exploited vulnerabilities.
     Kev(Arc<Kev>),
@@ -20,9 +21,37 @@ pub enum Document {
     Epss(Arc<Epss>),
     /// STIX or MISP.
     Indicators(Arc<IndicatorFile>),
+    /// The dates of endoflife.date.
+    Support(Arc<SupportDates>),
 }
 
 impl Document {
+    /// Adds what only the name or address of its file says.
+    #[must_use]
+    pub fn with_file_name(self, file: &str) -> Self {
+        let Self::Support(dates) = &self else {
+            return self;
+        };
+        Self::Support(Arc::new(dates.with_product_of(file)))
+    }
+
+    /// A CVE record in little memory, which matches nothing until a
+    /// [`WorkingSet`](crate::WorkingSet) unpacks it. Other documents stay as they are.
+    #[must_use]
+    pub fn packed(mut self) -> Self {
+        if let Self::Advisory(advisory) = &mut self
+            && advisory.is_cve_record()
+        {
+            let content = &mut Arc::make_mut(advisory).content;
+            *content = Content {
+                record: content.record.take(),
+                checksum: content.checksum,
+                ..Content::default()
+            };
+        }
+        self
+    }
+
     /// What was skipped, assumed or missing in its file; clauses for people.
     #[must_use]
     pub fn notes(&self) -> &[String] {
@@ -30,6 +59,7 @@ impl Document {
             Self::Advisory(advisory) => &advisory.notes,
             Self::Kev(kev) => &kev.rows.notes,
             Self::Epss(epss) => &epss.rows.notes,
+            Self::Support(dates) => &dates.notes,
             Self::Indicators(_) => &[],
         }
     }
@@ -100,6 +130,11 @@ impl Advisory {
     }
 
     #[must_use]
+    pub fn is_cve_record(&self) -> bool {
+        self.content.record.is_some()
+    }
+
+    #[must_use]
     pub fn entry_count(&self) -> usize {
         self.content.entries.len()
     }
@@ -108,6 +143,12 @@ impl Advisory {
     #[must_use]
     pub fn revision(&self) -> &[u64] {
         &self.content.revision
+    }
+
+    /// Of its file. It also changes with a correction that retains date and version.
+    #[must_use]
+    pub fn checksum(&self) -> u32 {
+        self.content.checksum
     }
 
     pub fn entries(&self) -> impl Iterator<Item = EntrySummary> {
@@ -124,10 +165,14 @@ pub struct Content {
     pub(crate) title: Vec<Term>,
     pub(crate) mentions: Mentions,
     pub(crate) reservations: Reservations,
+    /// It lists the sectors that use its products, and health care is not among them.
+    pub(crate) is_for_other_sectors: bool,
     /// Orders revisions that have one date.
     pub(crate) revision: Vec<u64>,
     /// Of the file; tells copies from different files with one id and revision.
     pub(crate) checksum: u32,
+    /// The compressed JSON, if it is a CVE record.
+    pub(crate) record: Option<Arc<[u8]>>,
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
@@ -212,7 +257,28 @@ impl Epss {
 pub struct Product {
     pub vendor: String,
     pub model: String,
+    /// The other names and the order numbers of its model.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_names: Vec<String>,
     pub version: String,
+}
+
+impl Product {
+    /// Its vendor, its model and its other names.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        let own = [&self.vendor, &self.model].into_iter();
+        own.chain(&self.other_names).map(String::as_str)
+    }
+
+    /// Its vendor, or else its model, which may begin with one.
+    #[must_use]
+    pub fn maker(&self) -> &str {
+        if Vendor::parse(&self.vendor).is_empty() {
+            &self.model
+        } else {
+            &self.vendor
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -252,4 +318,13 @@ pub struct Assessment {
     pub remediations: Vec<Remediation>,
     /// The version of the device, if it is affected. A fix must be later.
     pub(crate) affected_version: Option<crate::version::Version>,
+}
+
+impl Assessment {
+    /// The ids of the vulnerabilities that the verdict is about.
+    pub fn vulnerability_ids(&self) -> impl Iterator<Item = &str> {
+        let listed = &self.advisory.vulnerabilities;
+        let own = self.vulnerabilities.iter().filter_map(|at| listed.get(*at));
+        own.map(|vulnerability| vulnerability.id.as_str())
+    }
 }

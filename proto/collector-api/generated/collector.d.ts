@@ -149,6 +149,7 @@ declare namespace collector {
     rows_skipped: number;
     files: number;
     indicators: number | null;
+    other_records: number;
   }
   interface FileRemark {
     file: string;
@@ -428,6 +429,7 @@ declare namespace collector {
     main_version: string;
     stated_version: string;
     evidence: Evidence | null;
+    match_digest: string;
   }
   interface PatchStatus {
     state: string;

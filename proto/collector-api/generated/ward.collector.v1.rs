@@ -3439,6 +3439,10 @@ pub struct Occurrence {
     /// the wording of `why` may change.
     #[prost(message, optional, boxed, tag = "25")]
     pub evidence: ::core::option::Option<::prost::alloc::boxed::Box<Evidence>>,
+    /// With a question: a digest of the advisory and of all names of the model, but not of the
+    /// version. The answer `another_product` is bound to it.
+    #[prost(string, tag = "26")]
+    pub match_digest: ::prost::alloc::string::String,
 }
 /// What a rule has seen on one device or host. Each rule sets only the fields that concern it.
 #[derive(serde::Serialize)]
@@ -3486,7 +3490,7 @@ pub struct DecisionInForce {
     /// The name of its document in the cluster.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// `accepted`, `affected` or `not_affected`.
+    /// `accepted`, `affected`, `not_affected` or `another_product`.
     #[prost(string, tag = "2")]
     pub outcome: ::prost::alloc::string::String,
     /// When an acceptance ends.
@@ -4229,7 +4233,7 @@ pub struct Feed {
 #[derive(serde::Serialize)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FeedContent {
-    /// CSAF and OSV documents.
+    /// CSAF and OSV documents, and CVE records.
     #[prost(uint64, tag = "1")]
     pub advisories: u64,
     /// The date of the newest of them.
@@ -4253,6 +4257,9 @@ pub struct FeedContent {
     /// The values in STIX and MISP files, if there is such a file.
     #[prost(uint64, optional, tag = "8")]
     pub indicators: ::core::option::Option<u64>,
+    /// The CVE records of a folder that name no maker of the inventory, and are not stored.
+    #[prost(uint64, tag = "10")]
+    pub other_records: u64,
 }
 /// Why a file is refused, or does not apply.
 #[derive(serde::Serialize)]
@@ -4293,6 +4300,10 @@ pub struct UploadFeedFilesRequest {
     /// The files.
     #[prost(message, repeated, tag = "3")]
     pub files: ::prost::alloc::vec::Vec<FeedFile>,
+    /// Numbers the requests for one folder from 1; of a folder, only the CVE records that name a maker
+    /// of the inventory are stored. With 0, all are.
+    #[prost(uint32, tag = "4")]
+    pub folder_part: u32,
 }
 /// What the files contain. It is stored, and is matched from now on.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4323,6 +4334,13 @@ pub struct FollowFolderRequest {
     /// All files of the folder, by name.
     #[prost(message, repeated, tag = "2")]
     pub files: ::prost::alloc::vec::Vec<FileHash>,
+    /// The absolute path of a folder with more than 1 000 files named `CVE-….json`, or empty. Such a
+    /// folder needs no upload, and `files` leaves those files out.
+    #[prost(string, tag = "3")]
+    pub origin: ::prost::alloc::string::String,
+    /// With `origin`: how many such files it has.
+    #[prost(uint64, tag = "4")]
+    pub record_files: u64,
 }
 /// Does not say why a folder is not followed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -36,13 +36,23 @@ impl Collector {
         let name = &request.feed;
         let origin = visible_value(&request.origin);
         let count = request.files.len();
-        let files = request.files.into_iter();
+        let is_folder = request.folder_part > 0;
+        let selection = self.feeds.selection();
+        let mut files = request.files;
+        files.retain(|file| !is_folder || !selection.leaves_out(&file.content));
+        let left_out = (count - files.len()) as u64;
+
+        let files = files.into_iter();
         let files = files.map(|it| NewFile::local(it.name, Ok(it.content)));
         let files = self.feeds.parse(name, files.collect());
         self.change_feed(name, |draft| {
             draft.set_source(&origin, FeedSource::Copy, caller)?;
             draft.entry()?.feed.status.last_success_ms = draft.now_ms;
-            let response = draft.add(files)?;
+            let mut response = draft.add(files)?;
+            if is_folder {
+                draft.count_left_out(request.folder_part, left_out, &selection.makers)?;
+                response.content.get_or_insert_default().other_records = left_out;
+            }
             let read = count - response.remarks.iter().filter(|it| it.refused).count();
             let files = counted_ungrouped(read, "file");
             let message = format!("{caller} has added {files} of {origin} to the feed {name}.");
@@ -60,6 +70,9 @@ impl Collector {
         caller: &str,
         request: &v1::FollowFolderRequest,
     ) -> Result<v1::FollowFolderResponse, Error> {
+        if !request.origin.is_empty() {
+            return self.follow_records(caller, request);
+        }
         let entry = self.feeds.entry(&request.feed);
         let feed = entry.as_ref().map(|it| &it.feed).filter(|feed| {
             feed.source == FeedSource::Folder
@@ -71,6 +84,23 @@ impl Collector {
             self.add_source(name, origin, FeedSource::Folder, caller)?;
         }
         let followed = feed.is_some();
+        Ok(v1::FollowFolderResponse { followed })
+    }
+
+    /// Follows a folder of CVE records without an upload; its task reads it.
+    fn follow_records(
+        &self,
+        caller: &str,
+        request: &v1::FollowFolderRequest,
+    ) -> Result<v1::FollowFolderResponse, Error> {
+        let origin = visible_value(&request.origin);
+        let path = Path::new(&*origin);
+        let followed = origin.len() <= PATH_BYTES_MAX
+            && self.bounds.permit_folder(path).is_ok()
+            && folder::has_records(path, request.record_files, &request.files);
+        if followed {
+            self.add_source(&request.feed, &origin, FeedSource::Folder, caller)?;
+        }
         Ok(v1::FollowFolderResponse { followed })
     }
 

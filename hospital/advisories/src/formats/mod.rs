@@ -1,8 +1,10 @@
 //! Recognises the format of a file by its content, and reads it.
 
 mod csaf;
+pub(crate) mod cve;
 mod cvss;
 mod encoding;
+mod end_of_life;
 mod epss;
 mod indicators;
 mod json;
@@ -14,10 +16,11 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use self::cve::CveRecord;
 use crate::model::{Advisory, Document, ParseError};
 
-/// Reads a file in any of the formats: CSAF, OSV, KEV, EPSS, STIX or MISP, also compressed with
-/// gzip.
+/// Reads a file in any of the formats: CSAF, OSV, CVE, KEV, EPSS, STIX or MISP, also compressed
+/// with gzip.
 ///
 /// # Errors
 ///
@@ -49,11 +52,16 @@ pub fn parse(content: &[u8]) -> Result<Document, ParseError> {
     if root["document"].is_object() {
         csaf::convert_to_2_0(&mut root)?;
         csaf::read(&root).map(document)
+    } else if CveRecord::is_record(&root) {
+        let advisory = cve::read(&CveRecord::new(root))?;
+        Ok(Document::Advisory(Arc::new(advisory)))
     } else if root["catalogVersion"].is_string() || root["vulnerabilities"][0]["cveID"].is_string()
     {
         Ok(Document::Kev(Arc::new(kev::read_json(&root)?)))
     } else if !root["data"][0]["epss"].is_null() {
         Ok(Document::Epss(Arc::new(epss::read_json(&root)?)))
+    } else if end_of_life::is_format(&root) {
+        Ok(Document::Support(Arc::new(end_of_life::read(&root)?)))
     } else if let Some(file) = indicators::read(&root)? {
         Ok(Document::Indicators(Arc::new(file)))
     } else if root["id"].is_string() && !root["modified"].is_null() {
@@ -93,5 +101,7 @@ fn note_gaps(advisory: &mut Advisory) {
 }
 
 fn no_advisory() -> ParseError {
-    ParseError::new("the file is no advisory; use a file in CSAF, OSV, KEV, EPSS, STIX or MISP")
+    ParseError::new(
+        "the file is no advisory; use a file in CSAF, OSV, CVE 5, KEV, EPSS, STIX or MISP",
+    )
 }

@@ -1,9 +1,11 @@
 //! Names of vendors and products: how they are split, and whether two mean the same.
 
 mod align;
+mod code;
 mod compare;
 mod difference;
 mod expand;
+mod makers;
 mod model;
 mod notation;
 mod overlap;
@@ -12,10 +14,12 @@ mod terms;
 mod vendor;
 mod vocabulary;
 
+pub(crate) use code::order_number_forms;
 pub(crate) use compare::{Fit, Level, compare};
 pub(crate) use difference::Difference;
 pub(crate) use expand::{Form, Name, expand};
-pub(crate) use model::Model;
+pub use makers::Makers;
+pub(crate) use model::{Model, Naming};
 pub(crate) use terms::{Term, split};
 pub(crate) use vendor::Vendor;
 pub(crate) use vocabulary::Role;

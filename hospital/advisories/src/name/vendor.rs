@@ -25,7 +25,7 @@ const NOISE: &str = "\
 /// What people type where they do not know.
 const PLACEHOLDERS: &str = "unknown na none other tbd various unbekannt";
 /// Most tokens of one name of the table.
-const RUN_MAX: usize = 3;
+pub(super) const RUN_MAX: usize = 3;
 
 static NOISE_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| NOISE.split(' ').collect());
 static TABLE: LazyLock<HashMap<String, u128>> = LazyLock::new(|| {
@@ -56,10 +56,7 @@ impl Vendor {
                 .find(|first| first.len() >= 3);
             vendor.keys.extend(first.cloned());
             vendor.keys.push(tokens.concat());
-            for count in 1..=RUN_MAX {
-                let runs = tokens.windows(count).map(<[String]>::concat);
-                vendor.lines |= runs.fold(0, |lines, run| lines | lines_of(&run));
-            }
+            vendor.lines |= lines_among(&tokens);
         }
         vendor.keys.retain(|key| key.len() >= 2);
         vendor.keys.dedup();
@@ -82,6 +79,20 @@ impl Vendor {
         if self.lines & brand.lines != 0 {
             self.lines |= brand.lines;
         }
+    }
+
+    /// In lower case, without punctuation.
+    pub(crate) fn name(&self) -> String {
+        self.tokens.join(" ")
+    }
+
+    /// Its names and those of related companies, each as its [`significant`] tokens joined.
+    pub(super) fn spellings(&self) -> impl Iterator<Item = String> {
+        let related = TABLE.iter().filter(|(_, lines)| self.lines & **lines != 0);
+        let names = related.map(|(name, _)| name).chain(&self.keys);
+        names
+            .cloned()
+            .chain([without_umlauts(&self.tokens.concat())])
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -195,6 +206,19 @@ fn lines_of(key: &str) -> u128 {
     TABLE.get(key).copied().unwrap_or(0)
 }
 
+/// The lines of the names among these tokens. The longest counts: "Hitachi Energy" is not the
+/// "Hitachi" whose scanners went to another owner.
+fn lines_among(tokens: &[String]) -> u128 {
+    let longest_at = |start: usize| {
+        let runs = (1..=RUN_MAX)
+            .rev()
+            .filter_map(|count| tokens.get(start..start + count));
+        runs.map(|run| lines_of(&run.concat())).find(|it| *it != 0)
+    };
+    let found = (0..tokens.len()).filter_map(longest_at);
+    found.fold(0, |all, lines| all | lines)
+}
+
 /// How many terms at the start are a name on one of these lines of the table.
 fn known_run(terms: &[Term], lines: u128) -> Option<usize> {
     (1..=RUN_MAX.min(terms.len())).rev().find(|count| {
@@ -203,7 +227,7 @@ fn known_run(terms: &[Term], lines: u128) -> Option<usize> {
     })
 }
 
-fn significant(folded: &str) -> Vec<String> {
+pub(super) fn significant(folded: &str) -> Vec<String> {
     let significant = tokens(folded).filter(|token| !NOISE_SET.contains(token));
     significant.map(without_umlauts).collect()
 }

@@ -168,6 +168,7 @@ impl Evaluation<'_> {
                 .map(|it| it.id.clone());
             occurrence.vulnerability_ids = ids.collect();
             occurrence.unfixed_vulnerability_ids = matched.unfixed;
+            occurrence.match_digest = matched.match_digest;
             let advised = || {
                 self.patches
                     .with_work_order(subject, &occurrence, matched.patch)
@@ -230,6 +231,7 @@ impl Evaluation<'_> {
         let row = self.rows.get(&*former.device_id);
         let mut occurrence = Occurrence {
             entry: former.entry.clone(),
+            match_digest: former.match_digest.clone(),
             vulnerability_ids: former.vulnerability_ids.clone(),
             unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
             why: former.why.clone(),
@@ -357,11 +359,14 @@ impl Evaluation<'_> {
             (_, Some(it)) if Outcome::Affected.is_of(&it) => {
                 format!("Affected, says {}: {}", it.author, it.reason)
             }
-            (Some(it), _) => format!(
-                "The advisory or an answer has changed; {} is now that of {}.",
-                it.id,
-                date_and_minute(it.updated_ms)
-            ),
+            (Some(current), _) => match rules::advisory::successor(self.input, row, current) {
+                Some(id) => format!("It is now listed under {id}."),
+                None => format!(
+                    "The advisory or an answer has changed; {} is now that of {}.",
+                    current.id,
+                    date_and_minute(current.updated_ms)
+                ),
+            },
         }
     }
 

@@ -19,6 +19,7 @@ mod resolution;
 mod rule;
 mod rules;
 mod sources;
+mod support;
 #[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
@@ -37,6 +38,6 @@ pub use rating::worst_on;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
 pub use rule::Rule;
-pub use rules::advisory::with_scores;
+pub use rules::advisory::{matched_products, with_scores};
 pub use rules::old_password::passwords_of;
 pub use sources::observed_devices;

@@ -79,14 +79,15 @@ pub(super) async fn follow(
     }
     let mut summary = Summary::new(name, &feed.origin, Kind::Address);
     summary.every_s = feed.every_s;
-    // Unlike the answer to an upload, a feed counts only what it has stored.
-    let mut content = feed.content.unwrap_or_default();
-    content.files += feed.remarks.iter().filter(|remark| remark.skipped).count() as u64;
-    summary.add(Some(content), feed.remarks);
+    summary.add_feed(feed);
     Ok(summary)
 }
 
-async fn first_attempt(collector: &CollectorClient, name: &str) -> Result<v1::Feed, Failure> {
+/// Waits until the collector has read a feed, or has failed to.
+pub(super) async fn first_attempt(
+    collector: &CollectorClient,
+    name: &str,
+) -> Result<v1::Feed, Failure> {
     let began = sys::clock::monotonic();
     let mut notes = 0;
     while began.elapsed() < WAIT_MAX {

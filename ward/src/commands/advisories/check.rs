@@ -3,10 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use advisories::{
-    Assessment, Catalog, Document, EntrySummary, Product, Reading, Scope, Status, Verdict,
+    Assessment, Catalog, CveRecord, Document, EntrySummary, Makers, Product, Reading, Scope,
+    Status, Verdict,
 };
 use clap::Args;
-use collector::FolderFile;
+use collector::{DOCUMENTS_MAX, FolderFile};
+use common::text::counted;
 use serde::Serialize;
 
 use super::upload;
@@ -16,7 +18,7 @@ use crate::output::{self, Format, Output};
 /// Which files, and which product.
 #[derive(Args, Debug)]
 pub(crate) struct CheckArguments {
-    /// A folder or a file with CSAF or OSV advisories, or KEV; may be repeated.
+    /// A folder or a file with CSAF or OSV advisories, CVE records or KEV; may be repeated.
     #[arg(long, alias = "from", value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
     /// The product's manufacturer, also by a former name.
@@ -25,6 +27,9 @@ pub(crate) struct CheckArguments {
     /// The product's model.
     #[arg(long, value_parser = model)]
     model: Option<String>,
+    /// Another name or an order number of the model; may be repeated.
+    #[arg(long, value_name = "NAME", value_parser = model, requires = "model")]
+    other_name: Vec<String>,
     /// Its software version, such as 3.06 or "Rev. B".
     #[arg(long = "version", value_name = "VERSION", requires = "model")]
     software_version: Option<String>,
@@ -59,7 +64,11 @@ struct Entry {
 }
 
 pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failure> {
-    let (catalog, refused) = read(&arguments.file)?;
+    let names = arguments.vendor.iter().chain(&arguments.model);
+    let names = names.chain(&arguments.other_name);
+    let is_selective = arguments.model.is_some() && !arguments.all;
+    let names = is_selective.then(|| Makers::new(names.map(String::as_str)));
+    let (catalog, refused) = read(&arguments.file, names.as_ref())?;
     let count = catalog.advisories().len();
     let noun = if count == 1 { "advisory" } else { "advisories" };
     let files = format!("{count} {noun} read, {refused} refused");
@@ -69,6 +78,7 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
     let product = Product {
         vendor: arguments.vendor.unwrap_or_default(),
         model,
+        other_names: arguments.other_name,
         version: arguments.software_version.unwrap_or_default(),
     };
     let is_all = arguments.all || !arguments.file.iter().any(|path| path.is_dir());
@@ -93,13 +103,29 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
 }
 
 /// The catalog, and how many files were refused. Without any advisory there is no answer.
-fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
+///
+/// With `names`, the CVE records of a folder that have none of them are only counted.
+fn read(paths: &[PathBuf], names: Option<&Makers>) -> Result<(Catalog, usize), Failure> {
     let mut documents = Vec::new();
     let mut refused = 0;
+    let mut left_out = 0;
     for path in paths {
+        let names = names.filter(|_| path.is_dir());
         for (shown, file) in files(path)? {
+            let content = file.read();
+            if let (Some(names), Ok(content)) = (names, &content)
+                && CveRecord::of_file(content).is_some_and(|record| !record.names_any(names))
+            {
+                left_out += 1;
+                continue;
+            }
+            if documents.len() > DOCUMENTS_MAX {
+                let sentence = "there are too many files; name a part, or --model without --all";
+                return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+            }
+
             let parse = |content: Vec<u8>| advisories::parse(&content).map_err(|it| it.to_string());
-            match file.read().map_err(|it| it.to_string()).and_then(parse) {
+            match content.map_err(|it| it.to_string()).and_then(parse) {
                 Ok(document) => {
                     if matches!(&document, Document::Advisory(advisory) if advisory.is_partial) {
                         let notes = document.notes().join("; ");
@@ -115,8 +141,11 @@ fn read(paths: &[PathBuf]) -> Result<(Catalog, usize), Failure> {
         }
     }
     let catalog = Catalog::new(documents);
-    if catalog.advisories().is_empty() {
-        let sentence = "no advisory was read; name files in CSAF or OSV with --file";
+    if left_out > 0 {
+        let records = counted(left_out, "CVE record");
+        output::print_note(format!("skipped {records} without this vendor or model"));
+    } else if catalog.advisories().is_empty() {
+        let sentence = "no advisory was read; name files in CSAF, OSV or CVE 5 with --file";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }
     Ok((catalog, refused))

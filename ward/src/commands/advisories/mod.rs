@@ -25,7 +25,8 @@ use crate::error::Failure;
 pub(crate) enum AdvisoryVerb {
     /// Add a folder, a file or an address with advisories, KEV, EPSS or indicators.
     ///
-    /// Advisories are CSAF or OSV; indicators are STIX 2.0, STIX 2.1 or MISP events.
+    /// Advisories are CSAF, OSV or CVE records; indicators are STIX 2.0, STIX 2.1 or MISP events.
+    /// Of the CVE records in a folder, those are taken that name a maker of your devices.
     ///
     /// The collector stores the files and matches them with all devices. It requests an address
     /// again at intervals, and follows a folder that is on its own host. Unreadable files are left

@@ -80,14 +80,23 @@ impl Summary {
         own.rows_taken += more.rows_taken;
         own.rows_skipped += more.rows_skipped;
         own.files += more.files;
+        own.other_records += more.other_records;
         if let Some(count) = more.indicators {
             *own.indicators.get_or_insert(0) += count;
         }
         let skipped = remarks.iter().filter(|remark| remark.skipped).count() as u64;
         self.taken += more.files.saturating_sub(skipped);
-        self.skipped += skipped;
+        self.skipped += skipped + more.other_records;
         self.refused += remarks.iter().filter(|it| it.refused).count() as u64;
         self.remarks.extend(remarks);
+    }
+
+    /// Adds what the collector has read by itself.
+    pub(super) fn add_feed(&mut self, feed: v1::Feed) {
+        // Unlike the answer to an upload, a feed counts only what it has stored.
+        let mut content = feed.content.unwrap_or_default();
+        content.files += feed.remarks.iter().filter(|remark| remark.skipped).count() as u64;
+        self.add(Some(content), feed.remarks);
     }
 
     /// Adds a file of a folder that is not opened.
@@ -246,6 +255,10 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
     parts.extend(content.indicators.map(|count| counted(count, "indicator")));
     if content.advisories > 0 || parts.is_empty() {
         parts.insert(0, counted(content.advisories, "advisory"));
+    }
+    if content.other_records > 0 {
+        let records = counted(content.other_records, "CVE record");
+        parts.push(format!("{records} of other makers"));
     }
     parts.join(", ")
 }

@@ -81,6 +81,60 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     an_older_catalog_replaces_no_newer_one(&stack);
     a_folder_that_the_collector_does_not_have_is_a_copy(&stack);
     viewers_and_gateways_change_no_feed(&stack, &folder);
+    cve_records_are_selected_by_maker(&stack);
+}
+
+fn cve_record(number: u64, description: &str) -> serde_json::Value {
+    json!({
+        "cveMetadata": {"cveId": format!("CVE-2023-{number:04}"), "dateUpdated": "2024-03-01"},
+        "containers": {"cna": {"descriptions": [{"lang": "en", "value": description}]}},
+    })
+}
+
+fn cve_records_are_selected_by_maker(stack: &Stack) {
+    let home = stack.dir().join("laptop");
+    let folder = home.join("cves");
+    std::fs::create_dir(&folder).unwrap();
+    for number in 1..=collector::UPLOADED_RECORDS_MAX {
+        let record = cve_record(number, "Tessel Blog before 1.2 has a flaw.");
+        let path = folder.join(format!("CVE-2023-{number:04}.json"));
+        std::fs::write(path, record.to_string()).unwrap();
+    }
+    let name = "late/CVE-2023-9000.json";
+    let record = cve_record(9000, "Norvane Lumera before 2.4 has a flaw.");
+    write(&folder, name, record.to_string());
+    write(&folder, "deltaLog.json", "[]");
+    let output = run(stack, &format!("advisory add {}", folder.display()));
+    assert_prints(
+        output,
+        &["0 advisories", "records of other makers", "cves follows"],
+    );
+    let mut add = stack.verb(&["advisory", "add", "/proc/self/cwd/cves/late"]);
+    let output = add.current_dir(home).output().unwrap();
+    assert_prints(output, &["1 CVE record of other makers", "late is a copy"]);
+
+    json_of(
+        stack,
+        "device enroll lamp --vendor Norvane --model Lumera --software-version 2.0",
+    );
+    json_of(stack, "advisory list");
+    feed(stack, "cves", |it| it["content"]["other_records"] == 1000);
+    assert_prints(run(stack, "advisory show CVE-2023-9000"), &["lamp"]);
+    assert_prints(
+        run(stack, "advisory feeds"),
+        &["for norvane; add its folder again"],
+    );
+
+    let mut rejected = cve_record(9000, "A duplicate.");
+    rejected["cveMetadata"]["state"] = json!("REJECTED");
+    write(&folder, name, rejected.to_string());
+    wait_for("the rejection", || {
+        let concerned = column(stack, "advisory list --concerned", "id");
+        concerned
+            .iter()
+            .all(|id| id != "CVE-2023-9000")
+            .then_some(())
+    });
 }
 
 fn bad_files_are_refused_by_name(stack: &Stack) {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 pub(super) use self::convert::convert_to_2_0;
 use self::tree::Tree;
-use super::cvss::base_score;
+use super::cvss::highest_score;
 use super::json::{self, invalid, items, raw, text, time_ms, too_many};
 use super::rows::enumerated;
 use crate::entry::{Mentions, Reservations, link_siblings};
@@ -87,7 +87,16 @@ fn content(root: &Value, title: &str) -> Result<Content, ParseError> {
     }
     content.mentions = Mentions::new(title, &texts, &content.entries);
     content.reservations = Reservations::find(&texts);
+    content.is_for_other_sectors = is_for_other_sectors(document);
     Ok(content)
+}
+
+/// CISA lists the sectors in a note. "Multiple" is what it writes of industrial components.
+fn is_for_other_sectors(document: &Value) -> bool {
+    let lower = |value: &Value| value.as_str().unwrap_or_default().to_lowercase();
+    let mut notes = document["notes"].as_array().into_iter().flatten();
+    let sectors = notes.find(|note| lower(&note["title"]) == "critical infrastructure sectors");
+    sectors.is_some_and(|note| !lower(&note["text"]).contains("health"))
 }
 
 /// All texts that can name a product, uncut. The parser of JSON bounds the depth.
@@ -115,19 +124,7 @@ fn vulnerability(listed: &Value, advisory: &str, number: usize) -> Vulnerability
     let titles = [&listed["title"], &listed["cwe"]["name"]].map(|it| text(it, NAME_CHARS_MAX));
     let scores = items(&listed["scores"]).iter();
     let scores = scores.flat_map(|score| [&score["cvss_v2"], &score["cvss_v3"], &score["cvss_v4"]]);
-    let scored = scores.filter_map(|score| {
-        let vector = text(&score["vectorString"], NAME_CHARS_MAX);
-        let stated = score["baseScore"]
-            .as_f64()
-            .or_else(|| raw(&score["baseScore"]).parse().ok())
-            .filter(|it| (0.0..=10.0).contains(it));
-        // A 0 next to a vector with an impact is a template's placeholder.
-        let positive = stated.filter(|score| *score > 0.0);
-        Some((positive.or_else(|| base_score(&vector)).or(stated)?, vector))
-    });
-    let (cvss, vector) = scored
-        .max_by(|one, other| one.0.total_cmp(&other.0))
-        .unzip();
+    let (cvss, vector) = highest_score(scores).unzip();
     let notes = items(&listed["notes"]);
     let note = |category: &str| {
         let found = notes.iter().find(|it| raw(&it["category"]) == category);

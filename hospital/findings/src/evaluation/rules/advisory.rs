@@ -1,12 +1,13 @@
 //! Devices that an advisory affects, and those about which a person is asked.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use advisories::{Assessment, Catalog, Product, Remedy, Verdict, Vulnerability};
+use advisories::{Advisory, Assessment, Catalog, Product, Remedy, Verdict, Vulnerability};
 use collector_api::finding::QUESTION;
 use collector_api::v1::{FindingAdvisory, FindingVulnerability};
-use inventory::Row;
+use inventory::{Row, Snapshot};
+use ring::digest::{SHA256, digest};
 
 use crate::decision::Outcome;
 use crate::evaluation::detection::{AdvisoryDetection, Detection, Input};
@@ -28,16 +29,34 @@ struct Products {
     of_images: Option<Product>,
 }
 
+impl Products {
+    fn of(row: &Row) -> Self {
+        Self {
+            own: product::products(row),
+            stated: product::without_class(row),
+            of_images: product::of_images(row),
+        }
+    }
+}
+
+/// All products that an evaluation compares with advisories.
+#[must_use]
+pub fn matched_products(snapshot: &Snapshot) -> HashSet<Product> {
+    let devices = snapshot.rows.iter().filter(|row| row.is_in_service());
+    let mut all = HashSet::new();
+    for products in devices.map(Products::of) {
+        all.extend(products.own);
+        all.extend(products.stated);
+        all.extend(products.of_images);
+    }
+    all
+}
+
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
-        let products = Products {
-            own: product::products(row),
-            stated: product::without_class(row),
-            of_images: product::of_images(row),
-        };
-        let matches = known.entry(products);
+        let matches = known.entry(Products::of(row));
         let matches = matches.or_insert_with_key(|products| assess(input, products));
         detections.extend(matches.iter().map(|it| detection(input, row, it)));
     }
@@ -77,12 +96,54 @@ fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
         }
         is_same
     });
+    remove_repeated(&mut all);
     let scored = all.into_iter().map(|(found, product)| {
         let advisory = Arc::new(score(input, &found));
         let remedy = found.remedy();
         (found, advisory, remedy, product.clone())
     });
     scored.collect()
+}
+
+/// Leaves one finding for a CVE that a record and an advisory have: that of the advisory, unless
+/// the record is certain where the advisory only asks.
+fn remove_repeated(all: &mut Vec<(Assessment, &Product)>) {
+    let ids = |is_record: bool, verdict: Verdict| -> HashSet<String> {
+        all.iter()
+            .map(|(found, _)| found)
+            .filter(|found| found.advisory.is_cve_record() == is_record && found.verdict == verdict)
+            .flat_map(|found| found.vulnerability_ids().map(str::to_owned))
+            .collect()
+    };
+    let certain_by_advisory = ids(false, Verdict::Affected);
+    let open_by_advisory = ids(false, Verdict::Ask);
+    let certain_by_record = ids(true, Verdict::Affected);
+
+    all.retain(|(found, _)| {
+        let is_question = found.verdict == Verdict::Ask;
+        let id = &found.advisory.id;
+        let is_repeated = if found.advisory.is_cve_record() {
+            certain_by_advisory.contains(id) || (is_question && open_by_advisory.contains(id))
+        } else {
+            is_question
+                && !found.vulnerabilities.is_empty()
+                && found
+                    .vulnerability_ids()
+                    .all(|id| certain_by_record.contains(id))
+        };
+        !is_repeated
+    });
+}
+
+/// The CVE record or advisory under which a device now has the vulnerabilities of `former`.
+pub(crate) fn successor(input: &Input<'_>, row: &Row, former: &Advisory) -> Option<String> {
+    let is_former = |id: &str| former.vulnerabilities.iter().any(|listed| listed.id == id);
+    let matches = assess(input, &Products::of(row));
+    let (found, ..) = matches.iter().find(|(found, ..)| {
+        found.advisory.is_cve_record() != former.is_cve_record()
+            && found.vulnerability_ids().any(is_former)
+    })?;
+    Some(found.advisory.id.clone())
 }
 
 /// A vulnerability of an advisory, with what the other feeds say of it.
@@ -148,6 +209,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         },
         unfixed: unfixed.cloned().collect(),
         is_question: false,
+        match_digest: String::new(),
         answer: None,
     };
     let mut subject = advisory.subject().to_owned();
@@ -155,6 +217,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
     let mut why = assessment.reason.clone();
     let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
     if assessment.verdict == Verdict::Ask {
+        // This has no digest, so "another product" never overrides the answer "affected".
         let occurrence = product::occurrence(row);
         let answer = input
             .decisions
@@ -164,6 +227,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
         } else {
+            matched.match_digest = match_digest(assessment, product);
             let vendor = &product.vendor;
             let model = &product.model;
             let version = &occurrence.version;
@@ -188,6 +252,19 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
     }
 }
 
+/// It changes with the advisory's file and with any name of the product, but not with its version.
+fn match_digest(assessment: &Assessment, product: &Product) -> String {
+    let names = [&product.vendor, &product.model]
+        .into_iter()
+        .chain(&product.other_names);
+    let mut names: Vec<String> = names.map(|name| name.trim().to_lowercase()).collect();
+    names.sort();
+
+    let text = format!("{}\n{}", assessment.advisory.checksum(), names.join("\n"));
+    hex::encode(&digest(&SHA256, text.as_bytes()).as_ref()[..DIGEST_BYTES])
+}
+
+const DIGEST_BYTES: usize = 12;
 const NO_REMEDY: &str = "The advisory names no remedy. Ask the vendor for one.";
 const ANSWER: &str = "Compare the devices with the advisory's entry, or ask the vendor. Then \
                       answer whether they are affected, or correct their model and version.";

@@ -73,3 +73,23 @@ fn an_unread_score_is_unrated_unless_another_is_serious() {
         assert_eq!(site.register.totals.unrated_devices, unrated_devices);
     }
 }
+
+#[test]
+fn a_cve_of_a_record_and_an_advisory_is_one_finding_on_a_device() {
+    let mut site = Site::default();
+    site.enroll("new", "Dosimax", "2.8");
+    site.enroll("old", "Dosimax", "2.1");
+    let versions = json!([{"version": "0", "lessThan": "3.0", "status": "affected"}]);
+    let product = json!({"vendor": "Norvane", "product": "Dosimax", "versions": versions});
+    let record = json!({
+        "cveMetadata": {"cveId": "CVE-2024-0001", "dateUpdated": "2024-01-01"},
+        "containers": {"cna": {"affected": [product]}},
+    });
+    site.add(&record.to_string());
+    assert_eq!(site.evaluate(), ["F-1 new opened", "F-1 old opened"]);
+
+    // The advisory ends at 2.5, which does not hide the record from the newer pump.
+    site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
+    assert_eq!(site.evaluate(), ["F-1 old resolved", "F-2 old opened"]);
+    assert!(site.messages[0].contains("now listed under SA-1"));
+}

@@ -1,0 +1,178 @@
+//! CVE records in the CVE JSON format 5 (ADR 0103). A record is an advisory with one vulnerability.
+
+mod products;
+mod prose;
+mod record;
+mod versions;
+
+use serde_json::Value;
+
+pub use self::record::CveRecord;
+use self::record::english;
+use super::cvss::highest_score;
+use super::json::{self, invalid, items, raw, strings, text, time_ms};
+use crate::entry::{Mentions, Reservations, link_siblings, statements};
+use crate::limits::{
+    ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, REMEDIATIONS_MAX, TERMS_MAX, TEXT_CHARS_MAX,
+};
+use crate::model::{
+    Advisory, Content, Epss, ParseError, Remediation, RemediationKind, Vulnerability,
+};
+use crate::name::split;
+use crate::remedy::corrected_kind;
+use crate::text::clean;
+use crate::version::Versions;
+
+pub(crate) fn read(record: &CveRecord) -> Result<Advisory, ParseError> {
+    let metadata = record.metadata();
+    let id = json::id(&metadata["cveId"], "cveMetadata.cveId")?.to_ascii_uppercase();
+    if Epss::key(&id).is_none() {
+        return Err(invalid("cveMetadata.cveId is no CVE number"));
+    }
+
+    let withdrawn = metadata["state"] == "REJECTED";
+    let mut content = if withdrawn {
+        Content::default()
+    } else {
+        content(record)?
+    };
+    let packed = record.pack();
+    content.checksum = crc32fast::hash(&packed);
+    content.record = Some(packed);
+
+    let title = title(record);
+    Ok(Advisory {
+        publisher: text(&metadata["assignerShortName"], NAME_CHARS_MAX),
+        namespace: "cve.org".to_owned(),
+        url: format!("https://www.cve.org/CVERecord?id={id}"),
+        updated_ms: updated_ms(record)?,
+        vulnerabilities: vec![vulnerability(record, &id, &title)],
+        id,
+        title,
+        withdrawn,
+        content,
+        ..Advisory::default()
+    })
+}
+
+fn content(record: &CveRecord) -> Result<Content, ParseError> {
+    let description = record.description();
+    let title = text(&record.cna()["title"], NAME_CHARS_MAX);
+    let mut content = Content {
+        title: split(&title).into_iter().take(TERMS_MAX).collect(),
+        entries: products::entries(record)?,
+        ..Content::default()
+    };
+    if content.entries.is_empty() && description.is_empty() {
+        return Err(invalid("the CVE record has no product and no description"));
+    }
+    add_remediations(&mut content, record.cna());
+    link_siblings(&mut content.entries);
+
+    let mut texts = vec![description.as_str()];
+    texts.extend(english(&record.cna()["solutions"]));
+    for product in record.products() {
+        let versions = items(&product["versions"]).iter();
+        texts.push(raw(&product["product"]));
+        texts.extend(strings(&product["modules"]).chain(strings(&product["platforms"])));
+        texts.extend(versions.map(|item| raw(&item["version"])));
+    }
+    content.mentions = Mentions::new(&title, &texts, &content.entries);
+    content.reservations = Reservations::find(&texts);
+    Ok(content)
+}
+
+fn add_remediations(content: &mut Content, cna: &Value) {
+    let solutions = english(&cna["solutions"]).map(|it| (RemediationKind::VendorFix, it));
+    let workarounds = english(&cna["workarounds"]).map(|it| (RemediationKind::Workaround, it));
+    for (kind, details) in solutions.chain(workarounds).take(REMEDIATIONS_MAX) {
+        let details = clean(details, TEXT_CHARS_MAX);
+        if kind == RemediationKind::VendorFix {
+            add_fixes(content, &details);
+        }
+
+        let mut remediation = Remediation { kind, details };
+        remediation.kind = corrected_kind(&remediation);
+        for entry in &mut content.entries {
+            entry.remediations.push(content.remediations.len());
+        }
+        content.remediations.push((remediation, vec![0]));
+    }
+}
+
+/// A solution does not state which product it is for, so its versions count only if there is one.
+fn add_fixes(content: &mut Content, solution: &str) {
+    let mut pairs = content.entries.windows(2);
+    if pairs.any(|pair| pair[0].subject.name != pair[1].subject.name) {
+        return;
+    }
+
+    for entry in &mut content.entries {
+        let listed = match &*entry.versions {
+            Versions::Some(range) => range.listed.as_slice(),
+            Versions::All | Versions::Unreadable => &[],
+        };
+        for statement in statements(solution, false, 1) {
+            entry.fixes.add(&statement.without(listed));
+        }
+    }
+}
+
+/// A dispute proves nothing about a device, so it is only shown.
+fn title(record: &CveRecord) -> String {
+    let description = record.description();
+    let mut tags = record.containers().flat_map(|it| strings(&it["tags"]));
+    let is_disputed = tags.any(|tag| tag == "disputed") || description.starts_with(DISPUTED);
+
+    let title = match text(&record.cna()["title"], NAME_CHARS_MAX) {
+        title if title.is_empty() => clean(description.trim_start_matches(DISPUTED), SUMMARY_CHARS),
+        title => title,
+    };
+    if is_disputed {
+        format!("Disputed: {title}")
+    } else {
+        title
+    }
+}
+
+/// The latest of its dates: all are optional, and an enrichment may change only its own.
+fn updated_ms(record: &CveRecord) -> Result<u64, ParseError> {
+    let fields = [
+        "dateUpdated",
+        "dateRejected",
+        "datePublished",
+        "dateReserved",
+    ];
+    let own = fields.map(|field| &record.metadata()[field]);
+    let providers = record.containers().map(|it| &it["providerMetadata"]);
+    let dates = providers.map(|it| &it["dateUpdated"]).chain(own);
+    let latest = dates.filter_map(|it| time_ms(raw(it), "date").ok()).max();
+    latest.ok_or_else(|| invalid("cveMetadata.dateUpdated is missing or no date"))
+}
+
+fn vulnerability(record: &CveRecord, id: &str, title: &str) -> Vulnerability {
+    let metrics = record.containers().flat_map(|it| items(&it["metrics"]));
+    let scores = metrics.flat_map(|metric| SCORES.map(|field| &metric[field]));
+    let (cvss, vector) = highest_score(scores).unzip();
+
+    let problems = record
+        .containers()
+        .flat_map(|it| items(&it["problemTypes"]));
+    let cwe = problems
+        .flat_map(|problem| items(&problem["descriptions"]))
+        .find_map(|weakness| weakness["cweId"].as_str());
+    Vulnerability {
+        id: id.to_owned(),
+        title: title.to_owned(),
+        cwe: clean(cwe.unwrap_or_default(), ID_CHARS_MAX),
+        cvss,
+        cvss_vector: vector.unwrap_or_default(),
+        description: clean(&record.description(), LINE_CHARS_MAX),
+    }
+}
+
+const SCORES: [&str; 4] = ["cvssV2_0", "cvssV3_0", "cvssV3_1", "cvssV4_0"];
+/// How a description was marked before there were tags.
+const DISPUTED: &str = "** DISPUTED **";
+/// So much of the description replaces a missing title.
+const SUMMARY_CHARS: usize = 120;

@@ -1,0 +1,197 @@
+//! The `versions` and `defaultStatus` of a product in a CVE record.
+//!
+//! No range counts as complete: "unaffected" is also the default of records that list only the
+//! version that was tested.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::entry::Status;
+use crate::formats::json::{items, raw, text};
+use crate::limits::TEXT_CHARS_MAX;
+use crate::text::{has_digit, is_among};
+use crate::version::{
+    Bound, Inclusion, Interval, Range, Token, Version, Versions, is_grammar, lex,
+};
+
+/// The versions that have each status.
+pub(super) fn by_status(product: &Value) -> BTreeMap<Status, Versions> {
+    let mut all = BTreeMap::new();
+    for (status, versions) in items(&product["versions"]).iter().flat_map(of_item) {
+        add(&mut all, status, versions);
+    }
+
+    match raw(&product["defaultStatus"]) {
+        "affected" => {
+            let others = all.get(&Status::NotAffected).map_or(Versions::All, outside);
+            add(&mut all, Status::Affected, others);
+        }
+        _ if all.is_empty() => add(&mut all, Status::Affected, Versions::Unreadable),
+        "unaffected" => {}
+        _ => {
+            // Nothing is stated about the versions before a range.
+            if let Some(Versions::Some(range)) = all.get_mut(&Status::Affected) {
+                range.is_train = range.listed.is_empty();
+            }
+        }
+    }
+    all
+}
+
+/// Whether a field has only versions and their grammar, and so names no product.
+pub(super) fn is_plain(field: &str) -> bool {
+    let is_known = |token: &Token| token.other().is_empty() || is_grammar(token.other());
+    lex(field).iter().all(is_known)
+}
+
+/// The same versions, which then clear no other.
+pub(super) fn approximate(versions: Versions) -> Versions {
+    versions.with(|range| range.is_approximate = true)
+}
+
+fn add(all: &mut BTreeMap<Status, Versions>, status: Status, more: Versions) {
+    let united = match (all.remove(&status), more) {
+        (None, only) => only,
+        (Some(Versions::All), _) | (_, Versions::All) => Versions::All,
+        (Some(Versions::Unreadable), read) | (Some(read), Versions::Unreadable) => {
+            approximate(read)
+        }
+        (Some(Versions::Some(mut range)), Versions::Some(more)) => {
+            range.intervals.extend(more.intervals);
+            range.listed.extend(more.listed);
+            range.remarked.extend(more.remarked);
+            range.is_approximate |=
+                more.is_approximate || !more.excluded.is_empty() || !range.excluded.is_empty();
+            range.has_unread_suffix |= more.has_unread_suffix;
+            Versions::Some(range)
+        }
+    };
+    all.insert(status, united);
+}
+
+/// The versions before all that are unaffected. Any other that is not named is left to a person.
+fn outside(unaffected: &Versions) -> Versions {
+    let Versions::Some(range) = unaffected else {
+        return Versions::Unreadable;
+    };
+    let has_start = range.intervals.iter().all(|it| it.low.is_some());
+    let first = range
+        .versions()
+        .reduce(|one, other| if other.reaches(one) { one } else { other });
+    match first.filter(|_| has_start) {
+        Some(first) => approximate(between(None, Some(before(first)))),
+        None => Versions::Unreadable,
+    }
+}
+
+fn of_item(item: &Value) -> Vec<(Status, Versions)> {
+    let unreadable = || vec![(Status::Affected, Versions::Unreadable)];
+    if item["versionType"] == "git" {
+        return unreadable();
+    }
+
+    let start = text(&item["version"], TEXT_CHARS_MAX);
+    let (end, inclusion) = if item["lessThanOrEqual"].is_null() {
+        (&item["lessThan"], Inclusion::Excluded)
+    } else {
+        (&item["lessThanOrEqual"], Inclusion::Included)
+    };
+    if !end.is_null() {
+        return of_range(item, &start, end, inclusion).unwrap_or_else(unreadable);
+    }
+    if start == "0" || !is_plain(&start) {
+        return unreadable();
+    }
+    vec![(status_of(item), Versions::parse(&start))]
+}
+
+/// The parts into which its `changes` divide a range. `None` if a bound cannot be read.
+fn of_range(
+    item: &Value,
+    start: &str,
+    end: &Value,
+    inclusion: Inclusion,
+) -> Option<Vec<(Status, Versions)>> {
+    let high = if is_among(raw(end), "* unspecified") {
+        None
+    } else {
+        let version = single(&text(end, TEXT_CHARS_MAX))?;
+        // "Less than 2.*" means all of 2.
+        let inclusion = if version.is_series() {
+            Inclusion::Included
+        } else {
+            inclusion
+        };
+        Some(Bound { version, inclusion })
+    };
+
+    // In place of the start, authors also repeat the end, or write a model.
+    let mut status = status_of(item);
+    let is_open = start == "0" || !has_digit(start) || start == raw(end);
+    let precedes_end = |low: &Version| {
+        high.as_ref().is_none_or(|high| {
+            high.version.reaches(low) && (high.version.is_series() || !high.version.is(low))
+        })
+    };
+    let mut low = single(start).filter(|low| !is_open && precedes_end(low));
+    if low.is_none() && start != "0" && status != Status::Affected {
+        return None;
+    }
+
+    let mut parts = Vec::new();
+    if low.is_none() && !is_open {
+        parts.push((status, Versions::Unreadable));
+    }
+    for change in items(&item["changes"]) {
+        let at = single(&text(&change["at"], TEXT_CHARS_MAX))?;
+        // Two fixes in a row are those of two release trains.
+        if status_of(change) == status || low.as_ref().is_some_and(|low| !at.reaches(low)) {
+            return None;
+        }
+        parts.push((status, between(low, Some(before(&at)))));
+        status = status_of(change);
+        low = Some(at);
+    }
+    parts.push((status, between(low, high)));
+    Some(parts)
+}
+
+fn status_of(item: &Value) -> Status {
+    match raw(&item["status"]) {
+        "affected" => Status::Affected,
+        "unaffected" => Status::NotAffected,
+        _ => Status::UnderInvestigation,
+    }
+}
+
+/// The version of a text that has nothing else, but for a label.
+fn single(text: &str) -> Option<Version> {
+    let mut tokens = lex(text);
+    tokens.retain(|token| !is_among(token.other(), "v ver version rev release firmware software"));
+    match tokens.as_slice() {
+        [Token::Version(version)] => Some(version.clone()),
+        _ => None,
+    }
+}
+
+fn before(version: &Version) -> Bound {
+    Bound {
+        version: version.clone(),
+        inclusion: Inclusion::Excluded,
+    }
+}
+
+fn between(low: Option<Version>, high: Option<Bound>) -> Versions {
+    if low.is_none() && high.is_none() {
+        return Versions::All;
+    }
+    let low = low.map(|version| Bound {
+        version,
+        inclusion: Inclusion::Included,
+    });
+    Versions::Some(Range {
+        intervals: vec![Interval { low, high }],
+        ..Range::default()
+    })
+}

@@ -1,0 +1,47 @@
+//! The makers of an inventory, and whether a text names one. It selects CVE records, so it is fast
+//! and takes too many rather than too few.
+
+use std::collections::{BTreeSet, HashSet};
+
+use super::vendor::{RUN_MAX, Vendor, significant};
+use crate::text::{fold, plain, tokens};
+
+/// Some makers, with their former names and their brands.
+#[derive(Debug, Default)]
+pub struct Makers {
+    names: BTreeSet<String>,
+    spellings: HashSet<String>,
+}
+
+impl Makers {
+    pub fn new<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut makers = Self::default();
+        for name in BTreeSet::from_iter(names) {
+            let vendor = Vendor::parse(name);
+            if !vendor.is_empty() {
+                makers.names.insert(vendor.name());
+                makers.spellings.extend(vendor.spellings());
+            }
+        }
+        makers
+    }
+
+    /// In lower case, without punctuation.
+    #[must_use]
+    pub fn names(&self) -> &BTreeSet<String> {
+        &self.names
+    }
+
+    pub(crate) fn is_in_name(&self, name: &str) -> bool {
+        let terms = significant(&fold(name));
+        let mut runs = (1..=RUN_MAX).flat_map(|count| terms.windows(count));
+        runs.any(|run| self.spellings.contains(&run.concat()))
+    }
+
+    /// Only terms with a capital count, since some companies are called "Given" or "Change".
+    pub(crate) fn is_in_prose(&self, text: &str) -> bool {
+        let text = plain(text);
+        let proper = tokens(&text).filter(|token| token.contains(char::is_uppercase));
+        self.is_in_name(&proper.collect::<Vec<_>>().join(" "))
+    }
+}

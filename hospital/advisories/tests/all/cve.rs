@@ -1,0 +1,155 @@
+//! CVE records: their lists of products, their prose, and which of them are selected.
+
+use std::collections::HashSet;
+
+use advisories::{Catalog, CveRecord, Makers, Verdict, WorkingSet, parse};
+use serde_json::{Value, json};
+
+use crate::support::{answer, catalog, check_table, device, document};
+
+fn record(product: Value, description: &str) -> Value {
+    json!({
+        "dataType": "CVE_RECORD",
+        "cveMetadata": {
+            "cveId": "CVE-2024-0001",
+            "state": "PUBLISHED",
+            "dateUpdated": "2024-03-01T10:00:00",
+        },
+        "containers": {"cna": {
+            "affected": [product],
+            "descriptions": [{"lang": "en", "value": description}],
+        }},
+    })
+}
+
+/// `fields` are those of one item, as `name=value` with `,` between them.
+fn listed(fields: &str, description: &str) -> Value {
+    let mut item = json!({"status": "affected", "version": "0"});
+    let mut product =
+        json!({"vendor": "Norvane", "product": "Lumera", "defaultStatus": "unaffected"});
+    for field in fields.split(',') {
+        match field.split_once('=').unwrap() {
+            ("default", status) => product["defaultStatus"] = json!(status),
+            ("fixedAt", at) => item["changes"] = json!([{"at": at, "status": "unaffected"}]),
+            (name, value) => item[name] = json!(value),
+        }
+    }
+    product["versions"] = json!([item]);
+    record(product, description)
+}
+
+fn described(description: &str) -> Value {
+    let versions = json!([{"version": "n/a", "status": "affected"}]);
+    record(
+        json!({"vendor": "n/a", "product": "n/a", "versions": versions}),
+        description,
+    )
+}
+
+#[test]
+fn listed_versions_clear_only_what_they_exclude() {
+    let table = "
+        lessThan=2.4 | 1.0; 2.3 | _ | 2.4; 3.0
+        version=2.0,lessThanOrEqual=2.4 | 2.0; 2.4 | | 1.5; 2.5
+        version=2.0,lessThan=2.4,default=unknown | 2.1 | 1.5 | 2.4
+        version=2.4,lessThan=2.4 | 1.0 | | 2.4
+        version=unspecified,lessThan=2.4 | 1.0 | | 2.4
+        version=2.0,lessThan=2.* | 2.7 | | 3.0
+        version=2.0,lessThan=*,fixedAt=2.4 | 2.3 | | 2.4; 3.0
+        version=2.4,lessThan=*,status=unaffected,default=affected | 2.3 | | 2.4; 3.0
+        version=2.4,lessThanOrEqual=2.4,status=unaffected | | 2.3 |
+        version=2.4,default=affected | 2.4; 3.0 | |
+        version=2.4 | 2.4 | 2.3; 2.5 |
+        version=2.4,status=unknown | | 2.4 |
+        version=Versions 2.4 and earlier | 2.0 | | 2.5
+        version=All versions | 9.0; _ | |
+        version=Lumera 2.4 and prior; Tessel 5.1 and prior | 2.0 | 3.0 |
+        version=see the vendor's letter | | 2.0 |
+        version=n/a | | 2.0 |
+        lessThan=the spring release | | 2.0 |
+        lessThan=1234,versionType=git | | 2000 |";
+    check_table(table, |fields, version| {
+        answer(&catalog(&[&listed(fields, "A flaw.")]), "Lumera", version)
+    });
+}
+
+#[test]
+fn a_wider_range_in_the_description_counts() {
+    let file = listed("lessThan=2.4", "Lumera 2.4 and prior has a flaw.");
+    assert_eq!(
+        answer(&catalog(&[&file]), "Lumera", "2.4").verdict,
+        Verdict::Affected
+    );
+}
+
+#[test]
+fn prose_clears_only_if_it_states_versions_once() {
+    let table = "
+        A flaw in Norvane Lumera before 2.4 allows access. | 2.3 | _ | 2.4
+        Norvane Lumera, Versions 2.4 and prior, has a flaw. | 2.4 | | 2.5
+        Norvane Lumera 1.x before 1.8 and 2.x before 2.4 has a flaw. | 1.7; 2.3 | | 2.4
+        Norvane Lumera before 2.4 (Type 1) and 3.x before 3.2 has a flaw. | 2.3 | 3.1 |
+        Norvane Tessel before 5.0 and Norvane Lumera before 2.4 leak. | 2.3 | 3.0 |
+        Norvane Lumera has a default password. | | 2.3 |
+        Versions before 2.4 of Norvane Lumera have a flaw. | | 2.3 |
+        Norvane Lumera mishandles packets. It is fixed in Lumera 2.4. | | 2.3; 2.4 |
+        Norvane Tessel before 5.0 has a flaw. | | | 2.3";
+    check_table(table, |text, version| {
+        answer(&catalog(&[&described(text)]), "Lumera", version)
+    });
+}
+
+#[test]
+fn a_dispute_is_shown_and_a_rejection_withdraws() {
+    let mut disputed = listed("lessThan=2.4", "A flaw.");
+    disputed["containers"]["cna"]["tags"] = json!(["disputed"]);
+    disputed["containers"]["adp"] = json!([{"metrics": [{"cvssV3_1": {"baseScore": 7.5}}]}]);
+    let found = answer(&catalog(&[&disputed]), "Lumera", "2.0");
+    assert_eq!(found.verdict, Verdict::Affected);
+    assert_eq!(found.advisory.title, "Disputed: A flaw.");
+    assert_eq!(found.advisory.vulnerabilities[0].cvss, Some(7.5));
+
+    let mut rejected = disputed.clone();
+    rejected["containers"].take();
+    assert!(parse(rejected.to_string().as_bytes()).is_err());
+    rejected["cveMetadata"]["state"] = json!("REJECTED");
+    rejected["cveMetadata"]["dateRejected"] = json!("2024-04-01");
+    let found = answer(&catalog(&[&disputed, &rejected]), "Lumera", "2.0");
+    assert_eq!(found.verdict, Verdict::NotAffected);
+}
+
+#[test]
+fn a_maker_is_found_by_its_other_names() {
+    for (maker, description, expected) in [
+        ("Norvane Medical, Inc.", "A flaw in Norvane's pump.", true),
+        ("Draeger", "A flaw in Dräger monitors.", true),
+        ("Baxter", "A flaw in Welch Allyn monitors.", true),
+        ("GE Healthcare", "A flaw in GE monitors.", true),
+        ("Medtronic", "A flaw in a given page.", false),
+        ("n/a", "A flaw in Tessel.", false),
+    ] {
+        let record = CveRecord::of_file(described(description).to_string().as_bytes()).unwrap();
+        assert_eq!(record.names_any(&Makers::new([maker])), expected, "{maker}");
+    }
+}
+
+#[test]
+fn a_record_is_unpacked_once_a_product_needs_it() {
+    let packed = document(&listed("lessThan=2.4", "A flaw.")).packed();
+    let mut working_set = WorkingSet::default();
+    let mut products = HashSet::new();
+    for (model, version, entries) in [
+        ("Tessel", "2.0", 0),
+        ("Lumera", "2.4", 0),
+        ("Lumera", "2.0", 1),
+        ("Orbis", "1.0", 1),
+    ] {
+        products.insert(device("Norvane", model, version));
+        let mut documents = [packed.clone()];
+        working_set.unpack(&mut documents, &products);
+        assert_eq!(
+            Catalog::new(documents).advisories()[0].entry_count(),
+            entries
+        );
+    }
+}
