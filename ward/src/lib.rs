@@ -69,6 +69,7 @@ mod demo;
 mod disk_lines;
 mod duration;
 mod error;
+mod field_options;
 mod first_node;
 mod gateway_revocation;
 mod gateway_socket;

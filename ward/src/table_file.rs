@@ -5,6 +5,9 @@ use std::io::Read;
 use std::path::Path;
 
 use clap::{Args, ValueEnum};
+use common::error::Error;
+use inventory::day::DateOrder;
+use inventory::import::Target;
 use spreadsheet::write::BYTE_ORDER_MARK;
 use spreadsheet::{Account, Charset, FILE_BYTES_MAX, Options};
 use sys::terminal::visible_value;
@@ -23,6 +26,24 @@ pub(crate) struct ReadArguments {
     /// The sheet of an .xlsx file [default: the only one with such a table].
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
+}
+
+/// How the dates of a table are read.
+#[derive(Args, Debug)]
+pub(crate) struct DateArguments {
+    /// How to read a date such as 03/04/2027 or 03.04.2027.
+    ///
+    /// Without it, a date with dots has the day first, unless another row contradicts that.
+    #[arg(long, value_name = "ORDER", value_enum)]
+    date_order: Option<Order>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Order {
+    /// Day, month, year.
+    Dmy,
+    /// Month, day, year.
+    Mdy,
 }
 
 /// How a table is written.
@@ -55,6 +76,15 @@ impl ReadArguments {
     }
 }
 
+impl DateArguments {
+    pub(crate) fn order(&self) -> Option<DateOrder> {
+        self.date_order.map(|order| match order {
+            Order::Dmy => DateOrder::DayFirst,
+            Order::Mdy => DateOrder::MonthFirst,
+        })
+    }
+}
+
 impl WriteArguments {
     pub(crate) fn print(&self, csv: &str) -> Result<(), Failure> {
         let is_marked = match self.bom {
@@ -67,6 +97,17 @@ impl WriteArguments {
         let mark = if is_marked { BYTE_ORDER_MARK } else { "" };
         self.out.write(&format!("{mark}{csv}"))
     }
+}
+
+/// Reads a value of `--map`.
+pub(crate) fn assignment(text: &str) -> Result<(String, Target), Error> {
+    let (column, target) = text
+        .rsplit_once('=')
+        .ok_or_else(|| Error::invalid("write COLUMN=FIELD"))?;
+    let target = target
+        .parse::<Target>()
+        .map_err(|it| Error::invalid(it.to_string()))?;
+    Ok((column.trim().to_owned(), target))
 }
 
 fn is_output_an_empty_file() -> bool {

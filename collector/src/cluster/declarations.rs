@@ -9,8 +9,8 @@ use findings::Decisions;
 use findings::evaluation::Controls;
 use findings::patch::Patches;
 use firmware::Approved;
-use inventory::Declared;
 use inventory::documents::load;
+use inventory::{Declared, Profiles};
 use kms_client::Client;
 use segments::limits::ORDER_DECISION_WAIT;
 use segments::load_plan;
@@ -37,7 +37,7 @@ impl Declarations {
         let read = futures::future::try_join5(
             client.list_devices(),
             client.list_all_routes(None),
-            load(client, DocumentKind::Class),
+            futures::future::try_join(load(client, DocumentKind::Class), Profiles::load(client)),
             load(client, DocumentKind::Absence),
             futures::future::try_join(
                 load(client, DocumentKind::Decision),
@@ -47,13 +47,14 @@ impl Declarations {
         let read = Box::pin(read)
             .await
             .map_err(|error| describe(client, &error));
-        let (devices, (routes, reverse_routes, groups), classes, absences, (decisions, patches)) =
-            read?;
+        let (devices, all_routes, (classes, profiles), absences, (decisions, patches)) = read?;
+        let (routes, reverse_routes, groups) = all_routes;
         let mut declarations = Self {
-            unreadable: classes.1 + decisions.1 + patches.1,
+            unreadable: classes.1 + profiles.unreadable + decisions.1 + patches.1,
             routes: Arc::new(Routes::with_groups(routes.clone(), groups.clone())),
             declared: Declared {
                 devices,
+                profiles,
                 groups,
                 routes: routes.routes,
                 reverse_routes,

@@ -18,6 +18,7 @@ use serde::de::DeserializeOwned;
 
 use crate::field::{DeviceDocument, Fields, standard_criticality};
 use crate::notice::Notice;
+use crate::profile::Profiles;
 
 /// The cluster's half of a snapshot.
 #[derive(Debug, Clone, Default)]
@@ -36,6 +37,7 @@ pub struct Declared {
     pub groups: EdgeGroups,
     /// By fingerprint.
     pub classes: BTreeMap<String, Stored<Class>>,
+    pub profiles: Profiles,
     /// By device id; see [`Declared::fields`].
     pub documents: BTreeMap<String, Stored<DeviceDocument>>,
     /// By device id; see [`Declared::absences`].
@@ -157,15 +159,17 @@ impl Declared {
                 None => client.list_devices().await,
             }
         };
-        let (devices, routes, gateways, classes, documents, absences, collector) = futures::join!(
+        let read = futures::join!(
             devices,
             client.list_all_routes(only),
             gateways(client),
             read_documents(client, DocumentKind::Class, None),
+            Profiles::load(client),
             read_documents(client, DocumentKind::Device, only),
             read_documents(client, DocumentKind::Absence, only),
             collector
         );
+        let (devices, routes, gateways, classes, profiles, documents, absences, collector) = read;
         let mut notices = Notices::default();
         let routes =
             routes.map(|(list, reverse, groups)| (list.routes, list.services, reverse, groups));
@@ -183,6 +187,7 @@ impl Declared {
             groups,
             gateways: notices.or_empty("gateways", gateways),
             classes: notices.bodies("classes", classes),
+            profiles: notices.or_empty("models", profiles),
             documents: notices.bodies("contacts", documents),
             absences: notices.bodies("absences", absences),
             collector: notices.or_empty("observations", collector),
@@ -217,6 +222,7 @@ impl Declared {
             gateways: self.gateways.clone(),
             groups: self.groups.clone(),
             classes: self.classes.clone(),
+            profiles: self.profiles.clone(),
             documents: entry(&self.documents, id),
             absences: entry(&self.absences, id),
             collector: self.collector.clone(),

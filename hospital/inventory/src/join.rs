@@ -77,6 +77,7 @@ impl Join<'_> {
             ..Row::default()
         };
         crate::class::assign(&mut row, &self.declared.classes);
+        crate::model::assign(&mut row, &self.declared.profiles);
         row.absences.sort_by_key(|it| it.period_ms.start);
         let refusal = current_refusal(&row, device, self.diagnoser.refusals, self.now_ms);
         row.refusal = refusal.cloned().map(Box::new);

@@ -11,6 +11,8 @@
 //! * The protection of a conversation: `protection.rs`; of the whole device: `join.rs`
 //! * What counts as traffic past Ward: `past_ward.rs`; how much of it is seen: `coverage.rs`
 //! * Its class: `class.rs`
+//! * What is declared once for its model: `profile.rs`; editing and listing that: `model.rs`
+//! * Days as people write them: `day.rs`
 //! * The addresses that it has now: `addresses.rs`
 //! * When two spellings are the same software version: `software_version.rs`
 //! * Searching, filtering and sorting rows: `query.rs`
@@ -30,6 +32,7 @@ pub mod containment;
 mod corrected;
 mod coverage;
 mod current_refusal;
+pub mod day;
 mod declared;
 mod declared_mac;
 mod detail;
@@ -38,17 +41,20 @@ pub mod documents;
 pub mod edit;
 pub mod export;
 mod field;
+mod folding;
 mod gateway_row;
 mod impact;
 pub mod import;
 mod join;
 mod last_metre;
 pub mod limits;
+pub mod model;
 mod notice;
 mod observed;
 mod past_ward;
 pub mod phrases;
 mod port_mode;
+mod profile;
 mod protection;
 mod query;
 mod refusals;
@@ -78,6 +84,7 @@ pub use kms_client::documents::Class;
 pub use notice::Notice;
 pub use observed::{Observed, collector_client, within};
 pub use port_mode::{PortMode, release_warning};
+pub use profile::{Profile, Profiles};
 pub use query::{Query, Sort};
 pub use refusals::Refusals;
 pub use row::{

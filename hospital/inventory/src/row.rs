@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::coverage::Coverage;
 use crate::field::{Field, Fields, criticality_rank, macs_in, normal_mac, same_model};
+use crate::profile::Profile;
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
 /// Its texts were chosen by people and devices: escape them for display.
@@ -68,6 +69,8 @@ pub struct Row {
     pub is_port_filtered: bool,
     /// What people declared; empty for an unknown host.
     pub declared: Fields,
+    /// What is declared of its model.
+    pub profile: Option<Box<Profile>>,
     /// The class of its fingerprint, or else of a former one.
     pub class: Option<Class>,
     /// The fingerprint that `class` names, or empty.
@@ -128,6 +131,9 @@ pub struct Revisions {
     pub document: u64,
     /// Of the class of its fingerprint.
     pub class: u64,
+    /// Of the profile of its model.
+    #[serde(default)]
+    pub profile: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

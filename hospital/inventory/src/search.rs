@@ -1,9 +1,7 @@
 //! Finds text in any case, with or without its accents, and MAC addresses in any spelling.
 
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::is_combining_mark;
-
 use crate::field::{Field, normal_mac};
+use crate::folding::folded;
 use crate::row::Row;
 
 /// The terms of a search, each in all its spellings.
@@ -52,6 +50,7 @@ fn texts(row: &Row) -> Vec<&str> {
     texts.extend(Field::ALL.map(|field| row.declared.get(field)));
     texts.extend(row.class.iter().map(|class| &*class.name));
     texts.push(&row.kind);
+    texts.extend(Field::OF_MODEL.map(|field| row.of_model(field)));
     texts.extend([Field::Serial, Field::SoftwareVersion].map(|field| row.observed_value(field)));
     if let Some(it) = &row.observed {
         texts.extend([&*it.address, &it.mac, &it.hardware_vendor]);
@@ -98,24 +97,6 @@ fn unpunctuated(name: &str) -> Option<String> {
     let is_name = !spreadsheet::cell::has_digit(name) && name.contains(['.', '-', '&']);
     let letters = is_name.then(|| folded(name).replace(['.', '-', '&', ' '], ""));
     letters.filter(|letters| letters.len() > 4)
-}
-
-/// `drager` for `dräger` and `draeger`.
-pub(crate) fn folded(text: &str) -> String {
-    let mut plain = String::new();
-    for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
-        match letter {
-            'e' if plain.ends_with(['a', 'o', 'u']) => {}
-            'ß' => plain.push_str("ss"),
-            'æ' => plain.push('a'),
-            'ø' | 'œ' => plain.push('o'),
-            'ł' => plain.push('l'),
-            'đ' => plain.push('d'),
-            'ı' => plain.push('i'),
-            _ => plain.push(letter),
-        }
-    }
-    plain
 }
 
 /// Three or more bytes of a MAC address, with colons: of `00-a0-37`, `00a0.3707` or `00a037`.

@@ -48,6 +48,8 @@ pub enum DocumentKind {
     Port,
     /// The addresses at which firewalls apply a containment order; named by the device id.
     Order,
+    /// What all devices of one model have in common; named by a digest of vendor and model.
+    Model,
 }
 
 impl DocumentKind {
@@ -71,6 +73,7 @@ impl DocumentKind {
         Self::Gateway,
         Self::Port,
         Self::Order,
+        Self::Model,
     ];
 
     /// Its name in requests.
@@ -79,12 +82,15 @@ impl DocumentKind {
         self.into()
     }
 
-    /// Its name in policies. The addresses of orders count as segments, so that the stored policies
-    /// of routers and collectors permit them.
+    /// Its name in policies. The addresses of orders count as segments, and models as classes, so
+    /// that the stored policies of routers and collectors permit them.
     #[must_use]
     pub fn policy_name(self) -> &'static str {
         if self == Self::Order {
             return Self::Segment.as_str();
+        }
+        if self == Self::Model {
+            return Self::Class.as_str();
         }
         self.as_str()
     }

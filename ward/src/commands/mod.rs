@@ -30,6 +30,7 @@ mod join;
 mod keys;
 mod login;
 mod manual;
+mod models;
 mod nodes;
 mod patches;
 mod policies;
@@ -80,6 +81,7 @@ use self::keys::KeyVerb;
 use self::login::LoginArguments;
 use self::login::provider::ProviderVerb;
 use self::manual::{CompletionsArguments, ManArguments};
+use self::models::ModelVerb;
 use self::nodes::NodeVerb;
 use self::patches::PatchVerb;
 use self::policies::PolicyVerb;
@@ -224,6 +226,9 @@ pub(crate) enum Verb {
     /// Name a kind of device once, for all with its fingerprint.
     #[command(subcommand)]
     Class(ClassVerb),
+    /// Declare names, operating system and support once for a model.
+    #[command(subcommand)]
+    Model(ModelVerb),
     /// See what is wrong with devices, and decide about it.
     #[command(subcommand)]
     Finding(FindingVerb),
@@ -361,6 +366,7 @@ impl Cli {
             | Verb::Segment(_)
             | Verb::Console(_)
             | Verb::Class(_)
+            | Verb::Model(_)
             | Verb::Finding(_)
             | Verb::Patch(_)
             | Verb::Firmware(_)
@@ -470,6 +476,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Report(arguments) => call_kms(&global, board_report::run(&global, arguments)),
         Verb::Class(verb) => call_kms(&global, classes::run(&global, verb)),
+        Verb::Model(verb) => call_kms(&global, models::run(&global, verb)),
         Verb::Finding(verb) => call_kms(&global, findings::run(&global, verb)),
         Verb::Patch(verb) => call_kms(&global, patches::run(&global, verb)),
         Verb::Firmware(verb) => call_kms(&global, firmware::run(&global, verb)),

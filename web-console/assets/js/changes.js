@@ -1,5 +1,6 @@
-// The dialogs that contain, release and edit a device, and that name its model.
+// The dialogs that contain, release and edit a device, and that name and describe its model.
 
+import { DEVICE_FIELDS } from "./device-fields.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
@@ -163,6 +164,30 @@ export function nameModel({ row, siblings }, done) {
     textField("kind", FIELDS.kind, row.class?.kind ?? ""),
   );
   if (row.fingerprint_warning) dialog.fields.prepend(note("warn", row.fingerprint_warning));
+  dialog.fields.querySelector("input")?.focus();
+}
+
+/**
+ * @param {Row} row
+ * @param {Done} done
+ */
+export function describeModel({ id, what, profile, revisions }, done) {
+  const dialog = new ChangeDialog({
+    id,
+    title: `Describe ${profile?.model ?? what}`,
+    verb: "Save",
+    change: (values) => ({
+      describe: { fields: Object.fromEntries(values), revision: revisions.profile },
+    }),
+    done: () => done("The model is saved."),
+  });
+  const fields = DEVICE_FIELDS.filter((field) => field.is_of_model);
+  const scope = "This is for all devices of the model, and for later ones.";
+  dialog.fields.append(
+    h("p", {}, `${scope} What is declared of a single device comes first.`),
+    ...fields.map(({ name, label }) => textField(name, label, profile?.[name] ?? "")),
+    h("p", {}, "Put commas between names and order numbers. Write a day as YYYY-MM-DD."),
+  );
   dialog.fields.querySelector("input")?.focus();
 }
 

@@ -1,7 +1,7 @@
 // One device: who it is, whether it gets through, its conversations and its history.
 
 import { get } from "./api.js";
-import { contain, edit, nameModel, release } from "./changes.js";
+import { contain, describeModel, edit, nameModel, release } from "./changes.js";
 import { what } from "./columns.js";
 import { alarms, firmware, rules, segments } from "./controls.js";
 import { adviceForBrowser, taskButtons, taskHandlers } from "./device-tasks.js";
@@ -80,6 +80,7 @@ export function devicePage(id, refresh) {
     release: () => shown && release(shown.row, done),
     edit: () => edit(id, done),
     name: () => shown && nameModel(shown, done),
+    describe: () => shown && describeModel(shown.row, done),
     ...taskHandlers(() => shown, done),
   });
   return {
@@ -121,6 +122,7 @@ export function devicePage(id, refresh) {
 /** @param {DeviceData} data */
 function heading({ row, buttons, may_read_audit: mayReadAudit, now_ms: nowMs }) {
   const isInService = !["unknown", "revoked", "retired"].includes(row.state);
+  const hasModel = Boolean(row.declared.model || row.class);
   const level = row.containment?.level ?? "none";
   const button = (/** @type {string} */ action, /** @type {string} */ label, className = "") =>
     h("button", { "data-action": action, "data-key": action, class: className }, label);
@@ -160,6 +162,7 @@ function heading({ row, buttons, may_read_audit: mayReadAudit, now_ms: nowMs }) 
       { class: "buttons" },
       row.state !== "unknown" && history,
       isInService && buttons.edit && row.observed?.fingerprint && button("name", "Name model…"),
+      isInService && buttons.edit && hasModel && button("describe", "Describe model…"),
       isInService && buttons.edit && button("edit", "Edit…"),
       isInService && buttons.release && level !== "none" && button("release", "Release…"),
       isInService && buttons.contain && button("contain", "Contain…", "danger"),
@@ -213,9 +216,7 @@ function diagnosis(data) {
 function identity({ row, comparison }) {
   const lines = entries(FIELDS).flatMap(([field, label]) => {
     const compared = comparison.find((it) => it.field === field);
-    const isOfClass =
-      (field === "criticality" || field === "kind") && row[`${field}_source`] === "class";
-    const declared = isOfClass ? `${row[field]} (of its model)` : row.declared[field];
+    const declared = declaredValue(row, field);
     if (!declared && !compared && field !== "contact") return [];
     const differs = compared?.differs && badge(["differs", "alert", "warn"]);
     return [[h("span", { class: "label" }, label), declared || "–", [compared?.observed, differs]]];
@@ -235,6 +236,21 @@ function identity({ row, comparison }) {
   const table = simpleTable("Declared and observed", ["Field", "Declared", "Observed"], all);
   const notes = row.identity_notes.map((text) => h("p", { class: "foot" }, text));
   return card("Who it is", "comparison", table, notes, absences);
+}
+
+/**
+ * What is declared of a device, or else of its model. Other names of both apply.
+ * @param {Row} row
+ * @param {Field} field
+ */
+function declaredValue(row, field) {
+  const own = row.declared[field];
+  const isOfClass =
+    (field === "criticality" || field === "kind") && row[`${field}_source`] === "class";
+  const shared = isOfClass ? row[field] : row.profile?.[field];
+  if (!shared || (own && field !== "other_names")) return own;
+
+  return [own, `${shared} (of its model)`].filter(Boolean).join("; ");
 }
 
 /** @param {DeviceData} data */

@@ -28,6 +28,7 @@ type Protection =
 type Field =
   | "vendor"
   | "model"
+  | "other_names"
   | "kind"
   | "serial"
   | "software_version"
@@ -85,6 +86,7 @@ interface Row {
   protection_note: string;
   declared: Record<Field, string>;
   class: documents.Class | null;
+  profile: Partial<Record<Field, string>> | null;
   fingerprint_warning: string;
   identity_notes: string[];
   observed: collector.ObservedDevice | null;
@@ -102,7 +104,7 @@ interface Row {
   containment: { level: string; services: string[]; case_id: string; by: string } | null;
   is_order_unconfirmed: boolean;
   enrolled_ms: number;
-  revisions: { device: number; document: number; class: number };
+  revisions: { device: number; document: number; class: number; profile: number };
 }
 
 interface Diagnosis {

@@ -4,7 +4,7 @@ use common::decision::DecisionOutcome;
 use common::error::Error;
 use common::reason::Reason;
 use inventory::edit::{self, Changes};
-use inventory::{Class, Declared, Impact, Revisions, Row, Snapshot};
+use inventory::{Class, Declared, Impact, Revisions, Row, Snapshot, model};
 use kms_client::Client;
 use kms_client::model::{Absence, ContainLevel, ContainOrder};
 use segments::care::{self, OrderGuard, Warnings};
@@ -41,6 +41,11 @@ enum Change {
         class: Class,
         revision: u64,
     },
+    /// Declares fields of the device's model.
+    Describe {
+        fields: Changes,
+        revision: u64,
+    },
     PlanAbsence(Absence),
     EndAbsences {},
 }
@@ -73,8 +78,7 @@ pub(super) async fn prepare(
     })?;
     let declared = declared?;
     let snapshot = Snapshot::join(&declared, &current.observed);
-    let missing = || Error::new(Reason::DeviceNotFound, "no device has this id");
-    let row = snapshot.row(&id).ok_or_else(missing)?;
+    let row = snapshot.row(&id).ok_or_else(no_device)?;
     let mut impact = order.map(|order| Impact::of(row, &order, &snapshot.firewalls));
     if let Some(impact) = impact.as_mut().filter(|_| declared.lacks_documents) {
         impact.set_contact_unknown();
@@ -134,6 +138,10 @@ impl Change {
                 let named = care::set_class(client, &snapshot, fingerprint, class, *revision);
                 Ok(named.await?.1)
             }
+            Self::Describe { fields, revision } => {
+                let described = describe_model(state, client, id, fields, *revision);
+                Box::pin(described).await.map(no_warnings)
+            }
             Self::PlanAbsence(absence) => edit::add_absence(client, id, absence)
                 .await
                 .map(no_warnings),
@@ -165,9 +173,41 @@ impl Change {
             Self::Contain { .. } => Some("ContainDevice"),
             Self::Release {} => Some("ReleaseDevice"),
             Self::Edit { .. } => Some("UpdateDevice"),
-            Self::Name { .. } | Self::PlanAbsence(_) | Self::EndAbsences {} => None,
+            Self::Name { .. }
+            | Self::Describe { .. }
+            | Self::PlanAbsence(_)
+            | Self::EndAbsences {} => None,
         }
     }
+}
+
+/// Changes the profile of a device's model, if it still has the revision that the person saw.
+async fn describe_model(
+    state: &State,
+    client: &Client,
+    id: &str,
+    fields: &Changes,
+    revision: u64,
+) -> Result<(), Error> {
+    let declared = Declared::load_device(client, id).await?;
+    let snapshot = Snapshot::join(&declared, &state.cache.get()?.observed);
+    let row = snapshot.row(id).ok_or_else(no_device)?;
+
+    let [vendor, name] = row.declared_make();
+    let before = match row.profile.as_deref() {
+        Some(profile) => profile.clone(),
+        None => model::find(&declared.profiles, &[], vendor, name)?,
+    };
+    if before.revision != revision {
+        let message = "the model was changed meanwhile; load it again, and repeat the change";
+        return Err(Error::new(Reason::Conflict, message));
+    }
+
+    model::store(client, &model::changed(&before, fields)?).await
+}
+
+fn no_device() -> Error {
+    Error::new(Reason::DeviceNotFound, "no device has this id")
 }
 
 fn no_warnings<T>(_: T) -> Warnings {

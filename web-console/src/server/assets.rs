@@ -1,6 +1,6 @@
 //! The files of the page, compiled into the program.
 
-use inventory::FIELDS;
+use inventory::{FIELDS, Field};
 use serde_json::{Value, json};
 
 use crate::exchange::{self, Response};
@@ -25,7 +25,14 @@ pub(super) fn find(path: &str) -> Option<Response> {
 /// The table of a device's fields, as the module that `device-fields.d.ts` declares.
 fn device_fields() -> String {
     let rows = FIELDS.iter();
-    let rows = rows.map(|row| json!({"name": row.field, "label": row.label, "values": row.values}));
+    let rows = rows.map(|row| {
+        json!({
+            "name": row.field,
+            "label": row.label,
+            "values": row.values,
+            "is_of_model": Field::OF_MODEL.contains(&row.field),
+        })
+    });
     format!("export const DEVICE_FIELDS = {};\n", Value::from_iter(rows))
 }
 

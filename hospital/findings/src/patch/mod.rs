@@ -5,14 +5,12 @@
 
 mod answer;
 mod columns;
-mod day;
 mod document;
 mod plan;
 mod table;
 mod work_list;
 
 pub use answer::{Answer, Reported};
-pub use day::{DateOrder, parse_day};
 pub use document::{PatchDocument, PatchEntry, PatchState, Patches, record};
 pub use plan::{Change, Installation, Plan, Problem};
 pub use table::read_answers;

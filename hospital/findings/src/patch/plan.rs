@@ -13,9 +13,9 @@ use serde::Serialize;
 use spreadsheet::{cell, conversions};
 
 use super::answer::{Answer, Reported};
-use super::day::{DateOrder, Dates};
 use super::document::{PatchEntry, PatchState, record};
 use super::work_list::{Status, WorkItem, WorkList};
+use inventory::day::{DateOrder, Dates};
 use inventory::documents::check_length;
 use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 use inventory::software_version::same_version;

@@ -1,13 +1,13 @@
 //! Reads a file of answers, and accounts for its rows.
 
 use common::error::Error;
+use inventory::day::{DateOrder, Dates};
 use spreadsheet::{
     Account, Columns, Options, Origin, Outcome, Row, Sheet, cell, conversions, line_list,
 };
 
 use super::answer::{Answer, Reported};
 use super::columns::{self, Field};
-use super::day::{DateOrder, Dates};
 use super::plan::{Plan, Problem};
 use super::work_list::WorkList;
 use crate::limits::ANSWER_ROWS_MAX;
@@ -63,8 +63,10 @@ pub fn read_answers(
         .map(|problem| Outcome::Refused.at(problem.line, &problem.message));
     let field_of = |column| columns.field(column).map(|it| it.as_str().to_owned());
     let mut account = sheet.account(taken.chain(refused), field_of);
-    let days = answers.iter().filter_map(|answer| answer.due.as_deref());
-    account.assumed.date_order = Dates::new(days, order).assumed().map(DateOrder::as_str);
+    let days = answers
+        .iter()
+        .filter_map(|it| Some((it.line, it.due.as_deref()?)));
+    Dates::new(days.clone().map(|(_, text)| text), order).add_to(&mut account, days);
     account.assumed.notes.extend(
         columns
             .position(Field::NewVersion)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::{declared_make, time};
+use super::time;
 use crate::field::Field;
 use crate::row::Row;
 
@@ -46,7 +46,7 @@ fn services(row: &Row) -> BTreeSet<&str> {
 }
 
 fn component(row: &Row) -> Value {
-    let [vendor, model] = declared_make(row);
+    let [vendor, model] = row.declared_make();
     let mut component = json!({
         "type": "device",
         "bom-ref": format!("device:{}", row.id),

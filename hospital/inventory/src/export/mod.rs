@@ -84,20 +84,6 @@ fn derived(row: &Row) -> [String; DERIVED_COLUMNS.len()] {
     .map(str::to_owned)
 }
 
-/// Vendor and model as people declared them, of the device or of its class; each may be empty.
-fn declared_make(row: &Row) -> [&str; 2] {
-    let class = row.class.as_ref();
-    let mut vendor = row.declared.get(Field::Vendor);
-    let mut model = row.declared.get(Field::Model);
-    if vendor.is_empty() {
-        vendor = class.map_or("", |class| &class.vendor);
-    }
-    if model.is_empty() {
-        model = class.map_or("", |class| &class.name);
-    }
-    [vendor, model]
-}
-
 /// RFC 3339 in UTC, to the second; empty for never.
 pub fn time(ms: u64) -> String {
     let time = timestamp(ms - ms % 1_000).filter(|_| ms > 0);

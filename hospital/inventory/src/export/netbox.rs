@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{declared_make, table};
+use super::table;
 use crate::field::Field;
 use crate::row::{Row, State};
 
@@ -13,7 +13,9 @@ use crate::row::{Row, State};
 #[must_use]
 pub fn netbox(rows: &[&Row], site: &str) -> (String, Vec<String>) {
     let devices = rows.iter().filter(|row| row.is_enrolled()).map(|row| {
-        let make = declared_make(row).map(|it| if it.is_empty() { "Unknown" } else { it });
+        let make = row
+            .declared_make()
+            .map(|it| if it.is_empty() { "Unknown" } else { it });
         let cells = [
             &*row.id,
             "Medical device",
@@ -38,7 +40,7 @@ fn warnings(rows: &[&Row]) -> Vec<String> {
     for row in rows.iter().filter(|row| row.is_enrolled()) {
         let id = &row.id;
         let tag = row.declared.get(Field::AssetNumber);
-        let [vendor, model] = declared_make(row);
+        let [vendor, model] = row.declared_make();
         for (column, value, limit) in [
             ("serial", row.declared.get(Field::Serial), 50),
             ("asset_tag", tag, 50),

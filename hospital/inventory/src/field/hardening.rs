@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::macs::normal_macs;
 use super::table::Field;
+use crate::day::unambiguous_day;
 
 /// What a maker answers to a question of the MDS2 form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,6 +88,9 @@ pub(crate) fn correction(field: Field, value: &str) -> Option<&'static str> {
     }
     if field == Field::OtherMacs && normal_macs(value).is_none() {
         return Some("write MAC addresses such as 00:a0:37:07:76:96, with commas between them");
+    }
+    if field == Field::EndOfSupport && !value.is_empty() && unambiguous_day(value).is_none() {
+        return Some("write the day as YYYY-MM-DD");
     }
     let is_answer = value.is_empty() || Mds2Answer::parse(value).is_some();
     (Mds2Answer::FIELDS.contains(&field) && !is_answer).then_some("write yes, no, n/a or see-notes")

@@ -16,6 +16,7 @@ pub(crate) use self::hardening::correction;
 pub use self::hardening::{Mds2Answer, is_sensitive, password_max_age};
 pub(crate) use self::macs::macs_in;
 pub use self::table::{FIELDS, Field, FieldSpec, MOST_CRITICAL};
+use crate::day::unambiguous_day;
 use crate::limits::FIELD_BYTES_MAX;
 
 /// Ward's name for a criticality that people spell otherwise, such as `Life Support`.
@@ -40,11 +41,13 @@ pub fn needs_naming(criticality: &str) -> bool {
 /// Whether two names of a model differ only in case, blanks and punctuation.
 #[must_use]
 pub fn same_model(one: &str, other: &str) -> bool {
-    fn letters(name: &str) -> impl Iterator<Item = char> {
-        let letters = name.chars().filter(|it| it.is_alphanumeric() || *it == '+');
-        letters.flat_map(char::to_lowercase)
-    }
-    letters(one).eq(letters(other))
+    model_letters(one).eq(model_letters(other))
+}
+
+/// What [`same_model`] compares.
+pub(crate) fn model_letters(name: &str) -> impl Iterator<Item = char> {
+    let letters = name.chars().filter(|it| it.is_alphanumeric() || *it == '+');
+    letters.flat_map(char::to_lowercase)
 }
 
 /// 0 for the most critical devices, 4 for those without a criticality.
@@ -108,20 +111,10 @@ impl Fields {
         needs_naming(standard_criticality(self.get(Field::Criticality)))
     }
 
-    /// Replaces the value of a field; a criticality, an answer of the MDS2 form and a list of MAC
-    /// addresses get Ward's spelling.
+    /// Replaces the value of a field; a criticality, an answer of the MDS2 form, a day and a list
+    /// get Ward's spelling.
     pub fn set(&mut self, field: Field, value: impl Into<String>) {
-        let mut value: String = value.into();
-        if field == Field::Criticality {
-            value = standard_criticality(&value).to_owned();
-        } else if field == Field::OtherMacs {
-            value = macs::normal_macs(&value).unwrap_or(value);
-        } else if Mds2Answer::FIELDS.contains(&field)
-            && let Some(answer) = Mds2Answer::parse(&value)
-        {
-            answer.as_str().clone_into(&mut value);
-        }
-        self.values[field as usize] = value;
+        self.values[field as usize] = standard_value(field, value.into());
     }
 
     /// The part that the cluster keeps with the device.
@@ -159,6 +152,29 @@ impl Serialize for Fields {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(Field::ALL.map(|field| (field.as_str(), self.get(field))))
     }
+}
+
+/// Ward's spelling of a value. One that cannot be read stays as it is.
+pub(crate) fn standard_value(field: Field, value: String) -> String {
+    if field == Field::Criticality {
+        standard_criticality(&value).to_owned()
+    } else if field == Field::OtherMacs {
+        macs::normal_macs(&value).unwrap_or(value)
+    } else if field == Field::OtherNames {
+        Vec::from_iter(names_in(&value)).join(", ")
+    } else if field == Field::EndOfSupport {
+        unambiguous_day(&value).unwrap_or(value)
+    } else if Mds2Answer::FIELDS.contains(&field) {
+        Mds2Answer::parse(&value).map_or(value, |answer| answer.as_str().to_owned())
+    } else {
+        value
+    }
+}
+
+/// The names in a value of [`Field::OtherNames`].
+pub(crate) fn names_in(value: &str) -> impl Iterator<Item = &str> {
+    let names = value.split([',', ';', '|']).map(str::trim);
+    names.filter(|name| !name.is_empty())
 }
 
 /// Refuses a value that cannot be stored in this field.

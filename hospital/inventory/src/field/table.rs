@@ -44,6 +44,9 @@ pub enum Field {
     SecondFactor,
     PasswordMaxAge,
     OtherMacs,
+    OtherNames,
+    OperatingSystem,
+    EndOfSupport,
 }
 
 #[derive(Debug)]
@@ -73,6 +76,15 @@ impl Field {
         }
         all
     };
+
+    /// Those that can be declared once for all devices of a model.
+    pub const OF_MODEL: [Self; 5] = [
+        Self::OtherNames,
+        Self::OperatingSystem,
+        Self::EndOfSupport,
+        Self::EncryptionAtRest,
+        Self::SecondFactor,
+    ];
 
     #[must_use]
     pub fn as_str(self) -> &'static str {
@@ -126,6 +138,18 @@ pub const FIELDS: &[FieldSpec; Field::COUNT] = &[
         ..TEXT
     },
     FieldSpec {
+        field: Field::OtherNames,
+        label: "Other names",
+        help: "The model's other names and order numbers, comma-separated",
+        option_aliases: &["other-name", "order-number", "order-numbers"],
+        bytes_max: 4 * FIELD_BYTES_MAX,
+        // In a list of devices, an order number is that of the purchase.
+        column_names: "othernames othername alias aliases alsoknownas shortname tradename \
+            commonname part# catalog# catalogue# cat# product# produkt* modell# artikel# ref \
+            handelsname",
+        ..TEXT
+    },
+    FieldSpec {
         field: Field::Kind,
         label: "Kind",
         help: "What kind of device it is, such as monitor, pump or ventilator",
@@ -158,6 +182,24 @@ pub const FIELDS: &[FieldSpec; Field::COUNT] = &[
         help: "The software version, as the vendor writes it",
         column_names: "software@ sw@ firmware@ fw@ softwarefirmware@ swfw@ softwarefirmware firmware \
             software sw fw version",
+        ..TEXT
+    },
+    FieldSpec {
+        field: Field::OperatingSystem,
+        label: "Operating system",
+        help: "The operating system with its edition, such as 'Windows Embedded Standard 7'",
+        option_aliases: &["os"],
+        column_names: "operatingsystem operatingsystem* os os* betriebssystem systèmedexploitation \
+            sistemaoperativo operatingsystem@ os@ betriebssystem@ osedition",
+        ..TEXT
+    },
+    FieldSpec {
+        field: Field::EndOfSupport,
+        label: "End of support",
+        help: "The last day on which its maker supports it, as YYYY-MM-DD",
+        column_names: "endofsupport endofsupportdate supportend supportends supportenddate \
+            supporteduntil endofservice endofservicedate endofservicelife eos eosdate eosl \
+            supportende",
         ..TEXT
     },
     FieldSpec {

@@ -14,7 +14,7 @@ use crate::limits::IMPORT_ROWS_MAX;
 
 #[derive(Debug)]
 pub struct MappedFile {
-    sheet: Sheet,
+    pub(super) sheet: Sheet,
     stored: StoredMappings,
     pub mapping: Mapping,
     /// Whether a person has stated the mapping, or there is nothing to decide.
@@ -45,12 +45,13 @@ impl MappedFile {
             .map_err(invalid)?
             .ok_or_else(|| Error::invalid("no line names two or more columns"))?;
         sheet.check_not_empty().map_err(invalid)?;
-        let mut mapping = Mapping::propose(&sheet.header.cells)?;
+        let mut mapping = Mapping::of_sheet(&sheet)?;
         let is_settled = stored.restore(&mut mapping) || mapping.is_literal();
         let before = mapping.clone();
         for (column, target) in corrections {
             mapping.set(column, *target)?;
         }
+        mapping.propose_further(&sheet);
         Ok(Self {
             is_confirmed: is_settled || !corrections.is_empty(),
             has_new_mapping: !is_settled || mapping != before,
@@ -73,10 +74,12 @@ impl MappedFile {
     ///
     /// # Errors
     ///
-    /// As [`Mapping::check`] and [`Mapping::check_doubles`].
+    /// As [`Mapping::check`] and [`Mapping::check_doubles`], and for two columns of versions
+    /// that differ.
     pub fn list(&self) -> Result<DeviceList<'_>, Error> {
         self.mapping.check()?;
         self.mapping.check_doubles(&self.sheet)?;
+        self.mapping.check_versions(&self.sheet)?;
         Ok(DeviceList::read(&self.sheet, &self.mapping))
     }
 

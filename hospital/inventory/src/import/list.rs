@@ -6,13 +6,14 @@ use spreadsheet::cell::{has_digit, quoted, shape};
 use spreadsheet::{Account, Row, Sheet, line_list};
 
 use super::criticality::{is_mark_column, is_most_critical};
+use super::days::DayColumn;
 use super::mapping::{Mapping, Target};
 use super::names::{is_derived, normal};
 use super::plan::Plan;
 use super::planned_row::{Outcome, PlannedRow};
 use super::record::{Form, Record};
-use super::status;
 use super::values::{ColumnValues, ListedValue};
+use super::{rivals, status};
 use crate::field::Field;
 
 /// The rows of a table, read by a mapping.
@@ -21,6 +22,7 @@ pub struct DeviceList<'a> {
     sheet: &'a Sheet,
     mapping: &'a Mapping,
     interpreted: Vec<ColumnValues<'a>>,
+    pub(super) days: Option<DayColumn<'a>>,
     pub records: Vec<Record>,
 }
 
@@ -31,11 +33,15 @@ impl<'a> DeviceList<'a> {
         let mut interpreted: Vec<_> = (0..mapping.columns().len()).filter_map(read).collect();
         interpreted.sort_by_key(ColumnValues::is_mark);
         let other_categories = other_categories(mapping);
+        let days = DayColumn::read(sheet, mapping);
 
         let records = sheet.rows.iter().map(|row| {
             let mut record = Record::read(mapping, row);
             for column in &interpreted {
                 column.apply(row, &mut record);
+            }
+            if let Some(days) = &days {
+                days.apply(row, &mut record);
             }
             check_category(&mut record, row, &other_categories);
             record
@@ -48,6 +54,7 @@ impl<'a> DeviceList<'a> {
             sheet,
             mapping,
             interpreted,
+            days,
             records,
         }
     }
@@ -76,6 +83,9 @@ impl<'a> DeviceList<'a> {
             }
         };
         let mut account = self.sheet.account(plan.rows.iter().map(decision), field_of);
+        if let Some(days) = &self.days {
+            days.add_to(&mut account);
+        }
         let noted = plan
             .rows
             .iter()
@@ -89,13 +99,16 @@ impl<'a> DeviceList<'a> {
     }
 
     fn notes_on_columns(&self) -> Vec<String> {
-        let proposed = Mapping::propose(&self.sheet.header.cells);
+        let proposed = Mapping::of_sheet(self.sheet);
         let proposed = proposed.iter().flat_map(Mapping::columns);
         // Findings depend on these, and a stored mapping may be of an earlier version.
         let matched = [
             Field::Vendor,
             Field::Model,
             Field::SoftwareVersion,
+            Field::OtherNames,
+            Field::OperatingSystem,
+            Field::EndOfSupport,
             Field::EncryptionAtRest,
             Field::SecondFactor,
         ]
@@ -119,6 +132,15 @@ impl<'a> DeviceList<'a> {
 
     /// Names an ignored column whose name or values suggest that it matters.
     fn note_on_ignored(&self, index: usize, name: &str) -> Option<String> {
+        if let Some(read) = self.mapping.column_of(Field::SoftwareVersion)
+            && let Some(line) = rivals::line_of_other_version(self.sheet, index, read)
+        {
+            return Some(format!(
+                "{name} is ignored, and has another version in line {line}; if advisories name \
+                 that one, use --map '{name}=software_version'"
+            ));
+        }
+
         let cells: BTreeSet<_> = self.sheet.rows.iter().map(|row| row.cell(index)).collect();
         if let Some(cell) = cells.iter().find(|cell| TICKS.contains(cell)) {
             return Some(format!(

@@ -14,9 +14,11 @@ use spreadsheet::{Row, Sheet};
 
 use super::criticality::{is_mark_column, is_negated_column};
 use super::meaning::{Meaning, value_key};
-use super::names::{self, DEVICE, PHONE, SUBLOCATION, normal, rank};
+use super::names::{self, DEVICE, PHONE, SUBLOCATION, column_rank, normal};
+use super::rivals;
 use super::status::StatusColumn;
 use super::topic::Topic;
+use crate::day::DateOrder;
 use crate::declared::Stored;
 use crate::edit::put;
 use crate::field::Field;
@@ -26,7 +28,8 @@ use crate::limits::COLUMNS_MAX;
 pub enum Target {
     /// The device's id in Ward.
     Device,
-    /// A declared field. Several columns of a location or a contact are joined.
+    /// A declared field. Several columns of a location, a contact, other names or an operating
+    /// system are joined.
     Field(Field),
     /// A mark of life support, whatever the column is called.
     LifeSupport,
@@ -43,6 +46,8 @@ pub struct Mapping {
     stated: BTreeSet<usize>,
     /// As [`ColumnMapping::values`]. The meanings are text, so that those of later versions stay.
     answers: BTreeMap<String, String>,
+    /// What a person has stated about this file. It is not stored.
+    pub date_order: Option<DateOrder>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -68,6 +73,7 @@ impl Mapping {
             columns: Vec::new(),
             stated: BTreeSet::new(),
             answers: BTreeMap::new(),
+            date_order: None,
         };
         for (index, name) in header.iter().enumerate() {
             let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -102,17 +108,44 @@ impl Mapping {
         Ok(mapping)
     }
 
+    /// As [`Mapping::propose`], and also reads the further columns that name the model or its
+    /// operating system.
+    pub(super) fn of_sheet(sheet: &Sheet) -> Result<Self, Error> {
+        let mut mapping = Self::propose(&sheet.header.cells)?;
+        mapping.propose_further(sheet);
+        Ok(mapping)
+    }
+
+    /// Also needed after a correction, which may have displaced the column of the model.
+    pub(super) fn propose_further(&mut self, sheet: &Sheet) {
+        let model = self.column_of(Field::Model);
+
+        for (index, (name, target)) in self.columns.iter_mut().enumerate() {
+            // `check_doubles` decides about a second column with the same name.
+            let is_double = !Self::is_same_column(name, sheet.header.cell(index));
+            if *target != Target::Ignored || self.stated.contains(&index) || is_double {
+                continue;
+            }
+
+            let is_model = model.is_some_and(|model| rivals::is_other_name(sheet, index, model));
+            if is_model || rivals::may_be(name, Field::OtherNames) {
+                *target = Target::Field(Field::OtherNames);
+            } else if rivals::may_be(name, Field::OperatingSystem) {
+                *target = Target::Field(Field::OperatingSystem);
+            }
+        }
+    }
+
+    pub(super) fn column_of(&self, field: Field) -> Option<usize> {
+        self.columns
+            .iter()
+            .position(|it| it.1 == Target::Field(field))
+    }
+
     fn propose_best(&mut self, names: &str, target: Target) {
         let free = self.columns.iter_mut().filter(|it| it.1 == Target::Ignored);
-        let ranked = free.filter_map(|column| {
-            let exact = rank(names, &normal(&column.0)).map(|rank| (rank, 0));
-            let is_version = target == Target::Field(Field::SoftwareVersion);
-            let qualified = || {
-                let rank = rank(names, &names::unqualified(&column.0))?;
-                names::is_present_value(&column.0, is_version).then_some((rank, 1))
-            };
-            Some((exact.or_else(qualified)?, column))
-        });
+        let is_version = target == Target::Field(Field::SoftwareVersion);
+        let ranked = free.filter_map(|it| Some((column_rank(names, &it.0, is_version)?, it)));
         if let Some((_, best)) = ranked.min_by_key(|(rank, _)| *rank) {
             best.1 = target;
         }
@@ -269,6 +302,46 @@ impl Mapping {
         Ok(())
     }
 
+    /// Refuses to guess between two columns that have different versions.
+    pub(super) fn check_versions(&self, sheet: &Sheet) -> Result<(), Error> {
+        let undecided = self.undecided_versions();
+        let Some((&read, others)) = undecided.split_first() else {
+            return Ok(());
+        };
+
+        for &column in others {
+            if let Some(line) = rivals::line_of_other_version(sheet, column, read) {
+                let one = &self.columns[read].0;
+                let other = &self.columns[column].0;
+                return Err(Error::invalid(format!(
+                    "both {one} and {other} could be the version, and they differ in line {line}: \
+                     choose the one that the makers' advisories name, with \
+                     --map '{one}=software_version' or --map '{other}=software_version'"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The columns of versions between which nobody has chosen; the one that is read comes first.
+    fn undecided_versions(&self) -> Vec<usize> {
+        let is_undecided = |index: &usize| !self.stated.contains(index);
+        let is_rival = |index: &usize| {
+            let (name, target) = &self.columns[*index];
+            *target == Target::Ignored && rivals::may_be(name, Field::SoftwareVersion)
+        };
+        let others = Vec::from_iter(
+            (0..self.columns.len())
+                .filter(is_undecided)
+                .filter(is_rival),
+        );
+
+        match self.column_of(Field::SoftwareVersion).filter(is_undecided) {
+            Some(read) if !others.is_empty() => [vec![read], others].concat(),
+            Some(_) | None => Vec::new(),
+        }
+    }
+
     fn missing(&self, column: &str) -> Error {
         let names: Vec<_> = self.columns.iter().map(|(name, _)| &**name).collect();
         let names = names.join(", ");
@@ -290,8 +363,11 @@ impl Mapping {
     }
 
     fn body(&self) -> ColumnMapping {
-        let columns = self.columns.iter();
-        let columns = columns.map(|(name, target)| (normal(name), target.to_string()));
+        // Versions that agree in this file may differ in the next, and a person must then choose.
+        let undecided = self.undecided_versions();
+        let columns = self.columns.iter().enumerate();
+        let columns = columns.filter(|(index, _)| !undecided.contains(index));
+        let columns = columns.map(|(_, (name, target))| (normal(name), target.to_string()));
         ColumnMapping {
             columns: columns.collect(),
             values: self.answers.clone(),
@@ -375,7 +451,10 @@ impl Target {
     fn has_several_columns(self) -> bool {
         match self {
             Self::Device => false,
-            Self::Field(field) => matches!(field, Field::Location | Field::Contact),
+            Self::Field(field) => matches!(
+                field,
+                Field::Location | Field::Contact | Field::OtherNames | Field::OperatingSystem
+            ),
             Self::LifeSupport | Self::Status | Self::Ignored => true,
         }
     }

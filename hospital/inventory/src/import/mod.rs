@@ -2,16 +2,19 @@
 //! [`Plan`] what each row would change, and [`apply`] writes that.
 
 mod criticality;
+mod days;
 mod doubles;
 mod file;
 mod list;
 mod mapping;
 mod meaning;
+mod models;
 mod names;
 mod plan;
 mod planned_row;
 mod record;
 mod replacement;
+mod rivals;
 mod status;
 mod topic;
 mod values;
@@ -21,6 +24,7 @@ pub use file::MappedFile;
 pub use list::{DeviceList, implied_field};
 pub use mapping::{Mapping, StoredMappings, Target};
 pub use meaning::Meaning;
+pub use models::ModelPlan;
 pub use names::is_known_column;
 pub use plan::Plan;
 pub use planned_row::{Change, LeftOut, MatchedBy, Outcome, PlannedRow};

@@ -2,7 +2,7 @@
 
 use crate::export::DERIVED_COLUMNS;
 use crate::field::FIELDS;
-use crate::search::folded;
+use crate::folding::folded;
 
 /// Whether a cell looks like the name of a column of a device list.
 #[must_use]
@@ -57,6 +57,16 @@ pub(super) fn rank(names: &str, name: &str) -> Option<usize> {
         let rest = name.strip_prefix(&known[..known.len() - 1]);
         rest.is_some_and(|rest| endings.split(' ').any(|ending| ending == rest))
     })
+}
+
+/// As [`rank`] for the name of a column, which ranks lower if it has a qualifier or a remark.
+pub(super) fn column_rank(names: &str, column: &str, is_version: bool) -> Option<(usize, bool)> {
+    if let Some(exact) = rank(names, &normal(column)) {
+        return Some((exact, false));
+    }
+
+    let qualified = rank(names, &unqualified(column))?;
+    is_present_value(column, is_version).then_some((qualified, true))
 }
 
 /// The normal name without what qualifies it: `serialno` for `Equipment Serial No (label)`.

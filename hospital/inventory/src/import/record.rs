@@ -198,6 +198,7 @@ impl Record {
         };
         let value = match self.fields.get(field) {
             "" => standard(field, cell),
+            before if field == Field::OperatingSystem => format!("{before} {cell}"),
             before => format!("{before}, {cell}"),
         };
         self.fields.set(field, value);
@@ -277,6 +278,8 @@ fn value_of(target: Target, text: &str) -> String {
     let matched = [
         Field::Vendor,
         Field::Model,
+        Field::OtherNames,
+        Field::OperatingSystem,
         Field::SoftwareVersion,
         Field::Criticality,
     ];
@@ -339,7 +342,10 @@ pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
     let is_run = |letter: char| name.chars().all(|other| other == letter);
     let is_filler = is_run('0') || is_run('x') || (name.len() > 5 && (is_run('9') || is_run('f')));
     let is_number = is_id(target) || target == Target::Field(Field::SoftwareVersion);
-    let is_name = matches!(target, Target::Field(Field::Vendor | Field::Model));
+    let is_name = matches!(
+        target,
+        Target::Field(Field::Vendor | Field::Model | Field::OtherNames)
+    );
     // "Same as above", "see note"
     let is_reference = text.split_once(' ').is_some_and(|(first, _)| {
         !cell::has_digit(text) && rank("see same siehe wie", &normal(first)).is_some()

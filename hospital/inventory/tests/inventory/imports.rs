@@ -54,7 +54,7 @@ fn usual_names_of_columns_are_recognised() {
         ),
         (
             "Numéro de série;Type;Modèle;Locations;Networking - MAC;Operating system - Version",
-            "serial ignore model location mac ignore",
+            "serial ignore model location mac operating_system",
         ),
         (
             "Tag;Firmware (Soll);Firmware (Ist);Model (replacement);Model (as labelled)",

@@ -8,6 +8,7 @@ mod exports;
 mod imports;
 mod macs;
 mod meanings;
+mod models;
 mod past_ward;
 mod paths;
 mod rows;

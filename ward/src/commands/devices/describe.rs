@@ -278,6 +278,7 @@ fn summary(detail: &Detail) -> String {
         ("class", class.name),
         ("class criticality", class.criticality),
         ("class kind", class.kind),
+        ("of its model", of_model(row)),
         ("note", row.identity_notes.join(" ")),
         ("address", row.address.clone()),
         ("first seen", seen(row.first_seen_ms)),
@@ -290,6 +291,13 @@ fn summary(detail: &Detail) -> String {
     let lines = lines.iter().filter(|(_, value)| !value.is_empty());
     let line = |(name, value): &(_, String)| format!("{name:<17} {}\n", visible_value(value));
     lines.map(line).collect()
+}
+
+fn of_model(row: &inventory::Row) -> String {
+    let fields = inventory::Field::OF_MODEL.into_iter();
+    let declared = fields.filter(|field| !row.of_model(*field).is_empty());
+    let parts = declared.map(|field| format!("{}: {}", field.spaced_name(), row.of_model(field)));
+    Vec::from_iter(parts).join("; ")
 }
 
 fn alarms(detail: &Detail) -> String {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use clap::{Arg, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
+use clap::{ArgGroup, ArgMatches, Args, Command, FromArgMatches};
 use inventory::edit::{Changes, Edited};
-use inventory::{FIELDS, Field, FieldSpec, Fields, is_sensitive};
+use inventory::{FIELDS, Field, Fields, is_sensitive};
 use kms_client::Client;
 use segments::care;
 
@@ -12,6 +12,7 @@ use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::duration::written;
 use crate::error::Failure;
+use crate::field_options::{self, option};
 use crate::notices::print_warnings;
 use crate::output::print_note;
 use crate::route::DeviceName;
@@ -102,27 +103,9 @@ impl FromArgMatches for InventoryArguments {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        for field in Field::ALL {
-            if let Some(value) = matches.get_one::<String>(field.as_str()) {
-                self.0.insert(field, value.clone());
-            }
-        }
+        self.0.extend(field_options::given(matches, &Field::ALL));
         Ok(())
     }
-}
-
-fn option(row: &FieldSpec) -> Arg {
-    let name = row.field.as_str();
-    let help = match row.values {
-        [] => row.help.to_owned(),
-        values => format!("{}: {}", row.help, values.join(", ")),
-    };
-    // clap takes only static names, and a process builds its options a few times at most.
-    Arg::new(name)
-        .long(&*name.replace('_', "-").leak())
-        .value_name(&*name.to_uppercase().leak())
-        .aliases(row.option_aliases)
-        .help(help)
 }
 
 /// Changes the fields that were given; the others stay, also if they change meanwhile. Returns the

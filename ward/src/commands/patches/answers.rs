@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::{ArgGroup, Args};
 use common::text::{counted, grouped};
-use findings::patch::{Answer, DateOrder, Plan, WorkList, parse_day, read_answers};
+use findings::patch::{Answer, Plan, WorkList, read_answers};
+use inventory::day::parse_day;
 use kms_client::Client;
 use serde::Serialize;
 use spreadsheet::Account;
@@ -14,7 +15,7 @@ use sys::terminal::visible_value;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 use crate::route::DeviceName;
-use crate::table_file::{self, ReadArguments};
+use crate::table_file::{self, DateArguments, ReadArguments};
 
 /// Which fix, on which devices, in which state.
 #[derive(Args, Debug)]
@@ -54,21 +55,10 @@ pub(crate) struct ImportArguments {
     /// Only show what would change.
     #[arg(long)]
     dry_run: bool,
-    /// How to read a date such as 03/04/2027 or 03.04.2027.
-    ///
-    /// Without it, a date with dots has the day first, unless another row contradicts that.
-    #[arg(long, value_name = "ORDER", value_enum)]
-    date_order: Option<Order>,
+    #[command(flatten)]
+    dates: DateArguments,
     #[command(flatten)]
     read: ReadArguments,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Order {
-    /// Day, month, year.
-    Dmy,
-    /// Month, day, year.
-    Mdy,
 }
 
 #[derive(Serialize)]
@@ -127,10 +117,7 @@ pub(super) async fn import(
         |problem| Failure::new(Reason::INVALID_ARGUMENT, problem).of(arguments.file.display());
     let bytes = table_file::read(&arguments.file)?;
     let options = arguments.read.options();
-    let order = arguments.date_order.map(|order| match order {
-        Order::Dmy => DateOrder::DayFirst,
-        Order::Mdy => DateOrder::MonthFirst,
-    });
+    let order = arguments.dates.order();
     let (plan, account) =
         read_answers(list, &bytes, &options, order).map_err(|error| invalid(error.to_string()))?;
     let plan = &plan;

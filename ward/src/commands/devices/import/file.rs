@@ -15,7 +15,7 @@ use spreadsheet::cell::quoted;
 use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
 use crate::output::{print_note, prompt};
-use crate::table_file::{self, ReadArguments};
+use crate::table_file::{self, ReadArguments, assignment};
 use crate::text::Table;
 
 /// Corrections of the mapping.
@@ -186,16 +186,6 @@ fn map_help() -> String {
     )
 }
 
-fn assignment(text: &str) -> Result<(String, Target), Error> {
-    let (column, target) = text
-        .rsplit_once('=')
-        .ok_or_else(|| Error::invalid("write COLUMN=FIELD"))?;
-    let target = target
-        .parse::<Target>()
-        .map_err(|it| Error::invalid(it.to_string()))?;
-    Ok((column.trim().to_owned(), target))
-}
-
 const VALUE_FORM: &str = "write COLUMN:VALUE=ANSWER, such as 'Life Support:LS=yes'";
-const JOINED_HELP: &str = "Several columns for location or contact are joined. Two columns of one \
-                           name with different values need this option.";
+const JOINED_HELP: &str = "Several columns for location, contact, other_names or operating_system \
+    are joined. Two columns of one name, or of versions, need this option if their values differ.";

@@ -19,7 +19,7 @@ use crate::confirm;
 use crate::error::{Failure, Reason};
 use crate::notices::{print_notices, print_plain, print_warnings};
 use crate::output::{Format, print};
-use crate::table_file::ReadArguments;
+use crate::table_file::{DateArguments, ReadArguments};
 
 /// Which file, and how it is read.
 #[derive(Args, Debug)]
@@ -32,6 +32,8 @@ pub(crate) struct ImportArguments {
     dry_run: bool,
     #[command(flatten)]
     map: MapArguments,
+    #[command(flatten)]
+    dates: DateArguments,
     /// Take the proposed mapping, and ask nothing about unknown values.
     #[arg(long)]
     yes: bool,
@@ -64,6 +66,7 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let mut file =
         DeviceFile::read(client, &arguments.file, &arguments.map, &arguments.read).await?;
+    file.mapped.mapping.date_order = arguments.dates.order();
     if !arguments.dry_run && !arguments.yes {
         confirm_mapping(&mut file)?;
     }

@@ -2,6 +2,8 @@
 
 use common::error::Error;
 use jiff::civil::{Date, date};
+use spreadsheet::cell::quoted;
+use spreadsheet::{Account, line_list};
 
 /// What comes first in a date such as `03/04/2027`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,7 +13,8 @@ pub enum DateOrder {
 }
 
 /// Reads the dates of one file, which show something about each other's order.
-pub(super) struct Dates {
+#[derive(Debug)]
+pub struct Dates {
     stated: Option<DateOrder>,
     /// The orders in which alone some date of the file is a day.
     evident: Vec<DateOrder>,
@@ -21,7 +24,7 @@ pub(super) struct Dates {
 impl DateOrder {
     const BOTH: [Self; 2] = [Self::DayFirst, Self::MonthFirst];
 
-    pub(super) fn as_str(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::DayFirst => "dmy",
             Self::MonthFirst => "mdy",
@@ -30,7 +33,7 @@ impl DateOrder {
 }
 
 impl Dates {
-    pub(super) fn new<'a>(texts: impl Iterator<Item = &'a str>, stated: Option<DateOrder>) -> Self {
+    pub fn new<'a>(texts: impl Iterator<Item = &'a str>, stated: Option<DateOrder>) -> Self {
         let mut dates = Self {
             stated,
             evident: Vec::new(),
@@ -48,7 +51,7 @@ impl Dates {
     }
 
     /// The order in which the dates that need one are read, if all have the same.
-    pub(super) fn assumed(&self) -> Option<DateOrder> {
+    fn assumed(&self) -> Option<DateOrder> {
         self.stated.or(match self.evident[..] {
             [] => self.has_dots.then_some(DateOrder::DayFirst),
             [only] => Some(only),
@@ -57,7 +60,7 @@ impl Dates {
     }
 
     /// As [`parse_day`]. A spreadsheet writes the `exported` day back in its own order.
-    pub(super) fn parse(&self, text: &str, exported: &str) -> Result<String, Error> {
+    pub fn parse(&self, text: &str, exported: &str) -> Result<String, Error> {
         let is_possible = |order: &DateOrder| self.evident.iter().all(|evident| evident == order);
         let is_implied = |order: &DateOrder| {
             (has_dots(text) && *order == DateOrder::DayFirst)
@@ -74,6 +77,41 @@ impl Dates {
         }
         day
     }
+
+    /// States in an account how these dates were read. Each comes with its line.
+    pub fn add_to<'a>(&self, account: &mut Account, dates: impl Iterator<Item = (usize, &'a str)>) {
+        let is_taken = |line| {
+            account
+                .rows
+                .binary_search_by_key(&line, |row| row.line)
+                .is_err()
+        };
+        let note = self.note(dates.filter(|(line, _)| is_taken(*line)));
+
+        account.assumed.date_order = self.assumed().map(DateOrder::as_str);
+        account.assumed.notes.extend(note);
+    }
+
+    /// Names the dates that were taken although they have two readings.
+    fn note<'a>(&self, taken: impl Iterator<Item = (usize, &'a str)>) -> Option<String> {
+        if self.stated.is_some() {
+            return None;
+        }
+
+        let (lines, texts): (Vec<_>, Vec<_>) = taken.filter(|it| has_two_readings(it.1)).unzip();
+        let example = texts.first()?;
+        let reading = match self.parse(example, "") {
+            Ok(day) => day,
+            Err(_) => "the day that Ward has already".to_owned(),
+        };
+
+        Some(format!(
+            "day and month can be read in either order in {}: {} is read as {reading}; if that is \
+             wrong, import again with --date-order",
+            line_list(&lines),
+            quoted(example)
+        ))
+    }
 }
 
 /// Returns the day as `YYYY-MM-DD`; a time of day is ignored.
@@ -83,6 +121,16 @@ impl Dates {
 /// What to write instead.
 pub fn parse_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
     Dates::new(std::iter::empty(), order).parse(text, "")
+}
+
+/// The day as `YYYY-MM-DD`, if the text has exactly one reading.
+pub(crate) fn unambiguous_day(text: &str) -> Option<String> {
+    only_day(text, None).ok()
+}
+
+fn has_two_readings(text: &str) -> bool {
+    let days = DateOrder::BOTH.map(|order| only_day(text, Some(order)).ok());
+    days.iter().any(Option::is_some) && unambiguous_day(text).is_none()
 }
 
 fn has_dots(text: &str) -> bool {
@@ -207,6 +255,21 @@ mod tests {
                      20270314|46460|2027年3月14日|14MAR2027";
         for text in texts.split('|') {
             assert_eq!(parse_day(text, None).unwrap(), "2027-03-14", "{text}");
+        }
+    }
+
+    #[test]
+    fn no_order_is_assumed_without_a_note() {
+        let note =
+            |text, order| Dates::new([text].into_iter(), order).note([(7, text)].into_iter());
+
+        let exported = note("4/3/2027", None).unwrap();
+        assert!(exported.contains("line 7") && exported.contains("--date-order"));
+        assert!(note("4.3.2027", None).unwrap().contains("as 2027-03-04"));
+
+        assert_eq!(note("4/3/2027", Some(DateOrder::MonthFirst)), None);
+        for clear in ["4/4/2027", "14.3.2027", "2027-03-04", ""] {
+            assert_eq!(note(clear, None), None, "{clear}");
         }
     }
 

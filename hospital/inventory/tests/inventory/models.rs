@@ -1,0 +1,134 @@
+//! What is declared once for a model, and columns that compete for the model or the version.
+
+use inventory::Field::{EndOfSupport, Model, OperatingSystem, OtherNames, SoftwareVersion, Vendor};
+use inventory::day::DateOrder;
+use inventory::import::{MappedFile, ModelPlan, StoredMappings, Target};
+use inventory::testing::Site;
+use spreadsheet::Options;
+
+/// Imports a list of models, and returns its account.
+fn declare(site: &mut Site, list: &str, order: Option<DateOrder>) -> String {
+    let file = ModelPlan::read_file(list.as_bytes(), &Options::default(), &[], order).unwrap();
+    let plan = ModelPlan::new(&file, &site.declared.profiles, &site.snapshot().rows);
+    for profile in plan.changed {
+        site.declared.profiles.insert(profile);
+    }
+    plan.account.lines(|_| false).join("\n")
+}
+
+fn device_list(text: &str, corrections: &[(String, Target)]) -> MappedFile {
+    let stored = StoredMappings::default();
+    MappedFile::read(text.as_bytes(), &Options::default(), stored, corrections).unwrap()
+}
+
+#[test]
+fn a_profile_applies_by_any_of_its_names_but_to_no_other_model() {
+    let mut site = Site::new();
+    let list = "Make;Model;Order No;Alias;OS\nDräger;Vela 5;866062;Vela;XP\nDräger;Vela 7;;Vela;CE";
+    declare(&mut site, list, None);
+
+    for (id, vendor, model, other_names, expected) in [
+        ("spelling", "Draeger Medical", "VELA-5", "", "XP"),
+        ("prefixed", "Dräger", "Dräger Vela 5", "", "XP"),
+        ("number", "Drägerwerk AG", "866062", "", "XP"),
+        ("own-name", "", "4711", "Vela 7", "CE"),
+        ("family", "Dräger", "Vela", "", ""),
+        ("sibling", "Dräger", "Vela 50", "Vela", ""),
+        ("other-maker", "Acme", "Vela 5", "", ""),
+    ] {
+        site.enroll(
+            id,
+            &[(Vendor, vendor), (Model, model), (OtherNames, other_names)],
+        );
+        assert_eq!(
+            site.row(id).own_or_of_model(OperatingSystem),
+            expected,
+            "{id}"
+        );
+    }
+    assert_eq!(site.row("number").other_names(), ["Vela 5", "Vela"]);
+    assert!(site.row("family").identity_notes[0].contains("Vela 7"));
+
+    site.enroll("upgraded", &[(Model, "Vela 5"), (OperatingSystem, "WES 7")]);
+    assert_eq!(
+        site.row("upgraded").own_or_of_model(OperatingSystem),
+        "WES 7"
+    );
+}
+
+#[test]
+fn doubtful_rows_of_models_are_refused_by_name() {
+    let mut site = Site::new();
+    site.enroll("a", &[(Vendor, "Acme"), (Model, "V5")]);
+    site.enroll("b", &[(Vendor, "Norvane"), (Model, "V5")]);
+
+    for (rows, expected) in [
+        (";V5;XP;2027-01-01", "name its vendor"),
+        ("Acme;V5;XP;4/3/2027", "--date-order"),
+        ("Acme;V5;XP;soon", "is no day"),
+        ("Acme;V5;XP;\nAcme Inc;v5;CE;", "differ in operating_system"),
+    ] {
+        let account = declare(&mut site, &format!("Make;Model;OS;EOS\n{rows}"), None);
+        assert!(account.contains(expected), "{account}");
+        assert_eq!(site.row("a").profile, None);
+    }
+
+    let account = declare(&mut site, "Make;Model;OS;EOS\nAcme;V5;XP;4.3.2027", None);
+    assert!(account.contains("is read as 2027-03-04"), "{account}");
+
+    declare(
+        &mut site,
+        "Make;Model;OS;EOS\nAcme;V5;;4/3/2027",
+        Some(DateOrder::MonthFirst),
+    );
+    assert_eq!(site.row("a").of_model(EndOfSupport), "2027-04-03");
+    assert_eq!(site.row("a").of_model(OperatingSystem), "XP");
+}
+
+#[test]
+fn every_column_that_names_the_model_is_read() {
+    for (columns, cells, expected) in [
+        ("Model;Model Name", "866062;Vela", "Vela"),
+        (
+            "Model No;Model Name;Product",
+            "866062;Vela;V5",
+            "866062, V5",
+        ),
+        ("Modell;Typ", "Vela;V5", "V5"),
+        ("Model;Description", "M8105A;Vela", "Vela"),
+        ("Model;Type;Description", "V5;Monitor;Spare 2", ""),
+        ("Model;Model (replacement)", "V5;V7", ""),
+    ] {
+        let file = device_list(&format!("Asset;{columns}\nA1;{cells}"), &[]);
+        assert_eq!(
+            file.list().unwrap().records[0].fields.get(OtherNames),
+            expected,
+            "{columns}"
+        );
+    }
+}
+
+#[test]
+fn a_person_chooses_between_versions_that_differ() {
+    let differing = "Asset;Software Rev;Firmware\nA1;2.4;7.1";
+    let error = device_list(differing, &[]).list().unwrap_err();
+    assert!(
+        error
+            .message()
+            .contains("--map 'Firmware=software_version'")
+    );
+
+    for (column, expected) in [("Software Rev", "2.4"), ("Firmware", "7.1")] {
+        let file = device_list(
+            differing,
+            &[(column.to_owned(), Target::Field(SoftwareVersion))],
+        );
+        assert_eq!(
+            file.list().unwrap().records[0].fields.get(SoftwareVersion),
+            expected
+        );
+    }
+
+    let agreeing = "Asset;Software Rev;Firmware\nA1;2.4;v2.4\nA2;2.5;n/a";
+    assert!(device_list(agreeing, &[]).list().is_ok());
+}
