@@ -98,14 +98,19 @@ impl Parsed {
     pub(super) fn advisory(&self) -> Option<&Advisory> {
         match &self.document {
             Document::Advisory(advisory) => Some(advisory),
-            Document::Kev(_) | Document::Epss(_) | Document::Indicators(_) => None,
+            Document::Kev(_)
+            | Document::Epss(_)
+            | Document::Indicators(_)
+            | Document::Support(_) => None,
         }
     }
 
     pub(super) fn indicators(&self) -> Option<&IndicatorFile> {
         match &self.document {
             Document::Indicators(file) => Some(file),
-            Document::Advisory(_) | Document::Kev(_) | Document::Epss(_) => None,
+            Document::Advisory(_) | Document::Kev(_) | Document::Epss(_) | Document::Support(_) => {
+                None
+            }
         }
     }
 }
@@ -128,6 +133,7 @@ impl NewFile {
             let sha256 = sha256(&content);
             let parse = || advisories::parse(&content).map(Document::packed);
             let document = known(&sha256).map_or_else(parse, Ok);
+            let document = document.map(|read| read.with_file_name(&name));
             let parsed = Parsed {
                 name: name.clone(),
                 validators: validators.clone(),
@@ -163,6 +169,7 @@ fn key_of(document: &Document, file: &str) -> String {
         Document::Epss(_) => "epss".to_owned(),
         // A bundle gets a new id whenever it is written.
         Document::Indicators(_) => format!("indicators/{file}"),
+        Document::Support(_) => format!("support/{file}"),
     }
 }
 
@@ -183,7 +190,9 @@ fn variant_key(key: &str) -> String {
 pub(super) fn revision(document: &Document) -> (u64, &[u64]) {
     match document {
         Document::Advisory(advisory) => (advisory.updated_ms, advisory.revision()),
-        Document::Kev(_) | Document::Epss(_) | Document::Indicators(_) => (date_ms(document), &[]),
+        Document::Kev(_) | Document::Epss(_) | Document::Indicators(_) | Document::Support(_) => {
+            (date_ms(document), &[])
+        }
     }
 }
 
@@ -193,6 +202,7 @@ pub(super) fn date_ms(document: &Document) -> u64 {
         Document::Kev(kev) => kev.updated_ms,
         Document::Epss(epss) => epss.updated_ms,
         Document::Indicators(file) => file.updated_ms,
+        Document::Support(dates) => dates.updated_ms,
     }
 }
 
@@ -212,6 +222,10 @@ pub(super) fn count(content: &mut FeedContent, document: &Document, is_skipped: 
         Document::Epss(epss) => {
             content.epss_ms = content.epss_ms.max(Some(date_ms));
             &epss.rows
+        }
+        Document::Support(dates) => {
+            content.support_dates += dates.releases.len() as u64;
+            return;
         }
         Document::Indicators(file) => {
             *content.indicators.get_or_insert(0) += file.values.len() as u64;

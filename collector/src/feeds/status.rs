@@ -90,7 +90,7 @@ impl Entry {
                         && !advisory.vulnerabilities.is_empty()
                 }
                 Document::Epss(epss) => epss.page_offset.is_some(),
-                Document::Kev(_) | Document::Indicators(_) => false,
+                Document::Kev(_) | Document::Indicators(_) | Document::Support(_) => false,
             });
         if let Some(parsed) = partial {
             return Some(format!(

@@ -261,6 +261,9 @@ pub struct Product {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_names: Vec<String>,
     pub version: String,
+    /// It settles conditions such as "only on Windows XP".
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub operating_system: String,
 }
 
 impl Product {

@@ -149,6 +149,7 @@ declare namespace collector {
     rows_skipped: number;
     files: number;
     indicators: number | null;
+    support_dates: number;
     other_records: number;
   }
   interface FileRemark {
@@ -209,6 +210,7 @@ declare namespace collector {
     unrated_devices: number;
     missing_sources: string[];
     stale_sources: string[];
+    unknown_system_devices: number | null;
   }
   interface FindingVulnerability {
     id: string;

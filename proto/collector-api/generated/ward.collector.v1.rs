@@ -3627,6 +3627,9 @@ pub struct FindingTotals {
     /// The gateways and tools that have stopped reporting; sentences for people.
     #[prost(string, repeated, tag = "15")]
     pub stale_sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Devices whose operating system is missing, unknown or unclear. Earlier versions do not count.
+    #[prost(uint64, optional, tag = "16")]
+    pub unknown_system_devices: ::core::option::Option<u64>,
 }
 /// One step in the history of a finding on one device.
 #[derive(serde::Serialize)]
@@ -4257,6 +4260,9 @@ pub struct FeedContent {
     /// The values in STIX and MISP files, if there is such a file.
     #[prost(uint64, optional, tag = "8")]
     pub indicators: ::core::option::Option<u64>,
+    /// The releases of operating systems in files of endoflife.date.
+    #[prost(uint64, tag = "9")]
+    pub support_dates: u64,
     /// The CVE records of a folder that name no maker of the inventory, and are not stored.
     #[prost(uint64, tag = "10")]
     pub other_records: u64,

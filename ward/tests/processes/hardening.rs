@@ -1,4 +1,4 @@
-//! Findings for old passwords and for answers of the MDS2 form, with a collector.
+//! Findings for old passwords, answers of the MDS2 form and the end of support, with a collector.
 
 use crate::harness::{Stack, wait_for};
 use crate::routes::{json_of, run};
@@ -74,4 +74,31 @@ fn imported_answers_and_old_passwords_are_findings_until_there_is_evidence() {
         "mds2",
         &["ct-1 resolved", "ct-10 resolved", "ct-2 open"],
     );
+
+    a_model_is_described_once_and_a_file_updates_its_dates(&stack);
+}
+
+fn a_model_is_described_once_and_a_file_updates_its_dates(stack: &Stack) {
+    json_of(stack, "device edit ct-1 --vendor Acme --model Vela");
+    json_of(stack, "device edit ct-2 --vendor Acme --model 866062");
+    json_of(stack, "model edit Vela --operating-system WES7");
+    wait_for_states(stack, "end-of-support", &["ct-1 open"]);
+
+    let ambiguous = run(stack, "model edit Vela --end-of-support 4.3.2027");
+    assert_refused(&ambiguous, "INVALID_ARGUMENT", "YYYY-MM-DD");
+
+    let list = stack.dir().join("models.csv");
+    std::fs::write(&list, "Model,Order No\nVela,866062\n").unwrap();
+    json_of(stack, &format!("model import {}", list.display()));
+    wait_for_states(stack, "end-of-support", &["ct-1 open", "ct-2 open"]);
+    assert_prints(run(stack, "model export"), &["Acme,Vela,2,866062,WES7,,,"]);
+
+    let dates = stack.dir().join("windows-embedded.json");
+    std::fs::write(&dates, r#"[{"cycle":"standard-7-sp1","eol":"2999-01-01"}]"#).unwrap();
+    json_of(stack, &format!("advisory add {}", dates.display()));
+    wait_for_states(stack, "end-of-support", &["ct-1 resolved", "ct-2 resolved"]);
+
+    json_of(stack, "model remove 866062");
+    let removed = run(stack, "model show Vela");
+    assert_refused(&removed, "INVALID_ARGUMENT", "nothing is declared");
 }

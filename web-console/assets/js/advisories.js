@@ -113,6 +113,7 @@ function content({ content: it }) {
     it.advisories && `${number(it.advisories)} ${noun} up to ${date(it.newest_advisory_ms)}`,
     it.kev_ms !== null && `KEV catalog of ${date(it.kev_ms)}`,
     it.epss_ms !== null && `EPSS scores of ${date(it.epss_ms)}`,
+    it.support_dates && `End-of-support dates: ${number(it.support_dates)}`,
   ];
   return parts?.filter(Boolean).join("; ") || "Nothing";
 }

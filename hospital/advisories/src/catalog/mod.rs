@@ -3,13 +3,15 @@
 mod index;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use self::index::Index;
-use crate::assess::{Hit, Relation, assess, severity};
+use crate::assess::{Hit, Relation, assess, severity, worse};
 use crate::device::Device;
 use crate::indicator::Indicators;
 use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
+use crate::support::Systems;
 
 /// The newest revision of each advisory, and the newest KEV catalog and EPSS scores.
 #[derive(Debug, Default)]
@@ -23,6 +25,7 @@ pub struct Catalog {
     /// The newest first: a file from the API has only some scores.
     epss: Vec<Arc<Epss>>,
     indicators: Arc<Indicators>,
+    systems: Systems,
 }
 
 /// On which advisories [`Catalog::check`] answers.
@@ -42,11 +45,13 @@ impl Catalog {
         let mut all = Vec::new();
         let mut kevs = Vec::new();
         let mut epss = Vec::new();
+        let mut support = Vec::new();
         for document in documents {
             match document {
                 Document::Advisory(advisory) => all.push(advisory),
                 Document::Kev(kev) => kevs.push(kev),
                 Document::Epss(scores) => epss.push(scores),
+                Document::Support(dates) => support.push(dates),
                 Document::Indicators(_) => {}
             }
         }
@@ -60,6 +65,7 @@ impl Catalog {
             kevs: current_kevs(kevs),
             epss,
             indicators: Arc::default(),
+            systems: Systems::new(support),
         }
     }
 
@@ -71,6 +77,11 @@ impl Catalog {
     #[must_use]
     pub fn indicators(&self) -> &Indicators {
         &self.indicators
+    }
+
+    #[must_use]
+    pub fn systems(&self) -> &Systems {
+        &self.systems
     }
 
     /// By id, withdrawn ones too.
@@ -90,18 +101,18 @@ impl Catalog {
     /// affect the product.
     #[must_use]
     pub fn check(&self, product: &Product, scope: Scope) -> Vec<Assessment> {
-        let device = Device::read(&product.vendor, &product.model, &product.version);
-        let mut hits = self.index.search(&device);
-        if scope == Scope::All {
-            (0..self.revisions.len()).for_each(|at| _ = hits.entry(at).or_default());
+        let mut worst = BTreeMap::new();
+        for device in Device::under_each_name(product) {
+            for (at, answer) in self.answers(&device, scope) {
+                let answer = match worst.remove(&at) {
+                    Some(earlier) => worse(earlier, answer),
+                    None => answer,
+                };
+                worst.insert(at, answer);
+            }
         }
-        let answer = |(at, hit): (usize, Hit)| {
-            let advisory = &self.revisions[at];
-            let is_in_scope =
-                scope == Scope::All || (scope == Scope::Vendor && hit.relation == Relation::Same);
-            assess(advisory, &hit, &device, is_in_scope)
-        };
-        let answers: Vec<Assessment> = hits.into_iter().filter_map(answer).collect();
+
+        let answers: Vec<Assessment> = worst.into_values().collect();
         if self.revisions.len() == self.advisories.len() {
             answers
         } else {
@@ -133,6 +144,21 @@ impl Catalog {
     #[must_use]
     pub fn epss_updated_ms(&self) -> Option<u64> {
         self.epss.first().map(|epss| epss.updated_ms)
+    }
+
+    /// Each with the position of its revision.
+    fn answers(&self, device: &Device, scope: Scope) -> Vec<(usize, Assessment)> {
+        let mut hits = self.index.search(device);
+        if scope == Scope::All {
+            (0..self.revisions.len()).for_each(|at| _ = hits.entry(at).or_default());
+        }
+        let answer = |(at, hit): (usize, Hit)| {
+            let advisory = &self.revisions[at];
+            let is_in_scope =
+                scope == Scope::All || (scope == Scope::Vendor && hit.relation == Relation::Same);
+            Some((at, assess(advisory, &hit, device, is_in_scope)?))
+        };
+        hits.into_iter().filter_map(answer).collect()
     }
 
     /// One answer for each id. Where files with one id and revision differ, a person decides.

@@ -4,7 +4,7 @@ mod csaf;
 pub(crate) mod cve;
 mod cvss;
 mod encoding;
-mod end_of_life;
+mod endoflife;
 mod epss;
 mod indicators;
 mod json;
@@ -60,8 +60,8 @@ pub fn parse(content: &[u8]) -> Result<Document, ParseError> {
         Ok(Document::Kev(Arc::new(kev::read_json(&root)?)))
     } else if !root["data"][0]["epss"].is_null() {
         Ok(Document::Epss(Arc::new(epss::read_json(&root)?)))
-    } else if end_of_life::is_format(&root) {
-        Ok(Document::Support(Arc::new(end_of_life::read(&root)?)))
+    } else if endoflife::is_format(&root) {
+        Ok(Document::Support(Arc::new(endoflife::read(&root)?)))
     } else if let Some(file) = indicators::read(&root)? {
         Ok(Document::Indicators(Arc::new(file)))
     } else if root["id"].is_string() && !root["modified"].is_null() {

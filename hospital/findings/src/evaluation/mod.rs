@@ -39,5 +39,6 @@ pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;
 pub use rule::Rule;
 pub use rules::advisory::{matched_products, with_scores};
+pub use rules::alarms::alarm_subject;
 pub use rules::old_password::passwords_of;
 pub use sources::observed_devices;

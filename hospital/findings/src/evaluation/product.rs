@@ -46,6 +46,7 @@ fn of_class<'a>(row: &'a Row, class: Option<&'a Class>) -> impl Iterator<Item = 
             vendor: vendor.to_owned(),
             model: model.to_owned(),
             version: version.to_owned(),
+            other_names: row.other_names(),
         })
 }
 
@@ -58,6 +59,7 @@ pub(super) fn of_images(row: &Row) -> Option<Product> {
         vendor: first.manufacturer.clone(),
         model: first.model.clone(),
         version: row.declared.get(Field::SoftwareVersion).to_owned(),
+        other_names: Vec::new(),
     })
 }
 

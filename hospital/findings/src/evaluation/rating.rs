@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
 
+use super::rule::Rule;
 use crate::severity::{Rating, Severity};
 
 /// What findings of advisories are ordered by, in this order.
@@ -54,6 +55,11 @@ impl Scores {
 
 /// Sets `worst`; with an advisory also the order of vulnerabilities, the severity and the title.
 pub(super) fn rate(finding: &mut Finding) {
+    if Rule::of(finding) == Some(Rule::UnclearSystem) {
+        finding.worst = Rating::Undecided.to_string();
+        return;
+    }
+
     let scores = Scores::of_finding(finding);
     let Some(advisory) = &mut finding.advisory else {
         finding.worst.clone_from(&finding.severity);

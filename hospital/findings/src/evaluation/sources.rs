@@ -7,6 +7,7 @@ use common::time::{DAY_MS, date};
 
 use super::detection::Input;
 use super::rules::evidence::is_recent;
+use super::support::unknown_systems;
 use crate::host::{Source, StoredHost};
 use crate::limits::{LOG_PAUSE_MAX_MS, UNUSED_MS};
 
@@ -39,6 +40,13 @@ pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
         let devices = counted_ungrouped(count, "device");
         sentences.push(format!(
             "Not known: the traffic of {devices} that no gateway has seen in 30 days."
+        ));
+    }
+    if let count @ 1.. = unknown_systems(input) {
+        let devices = counted_ungrouped(count, "device");
+        sentences.push(format!(
+            "Not known: whether the operating system of {devices} is supported; see \
+             `ward model list`."
         ));
     }
     sentences

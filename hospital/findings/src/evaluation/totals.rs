@@ -8,7 +8,7 @@ use collector_api::v1::{Finding, FindingTotals, Occurrence};
 use super::detection::Input;
 use super::rating::worst_on;
 use super::register::Register;
-use super::{product, sources};
+use super::{product, sources, support};
 use crate::severity::{Rating, Severity};
 
 /// The totals of the register after an evaluation of `input`.
@@ -48,6 +48,7 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
             .iter()
             .filter(|it| !it.withdrawn)
             .count() as u64,
+        unknown_system_devices: Some(support::unknown_systems(input) as u64),
         missing_sources: sources::missing(input),
         stale_sources: sources::stale(input),
         ..FindingTotals::default()

@@ -18,6 +18,9 @@ fn each_device_counts_once_and_by_its_weakest_segment() {
         "mds2".clone_into(&mut mds2.rule);
         hospital.listed.findings.push(mds2);
     }
+    let mut unsupported = finding(10, "high", vec![occurrence("ct-1", "none")]);
+    "end-of-support".clone_into(&mut unsupported.rule);
+    hospital.listed.findings.push(unsupported);
     let report = hospital.report_with("2031-03", in_use());
     let expected = json!({
         "segments": {
@@ -27,6 +30,7 @@ fn each_device_counts_once_and_by_its_weakest_segment() {
         "routes": { "enforced": 1, "audited": 1, "without_rules": 1 },
         "firmware": { "approved": 2, "unapproved": 1, "unchecked": 7 },
         "hardening": { "old_password": 0, "old_scan": 0, "mds2": 1, "mds2_recorded": 0 },
+        "support": { "ended": 1, "ending": 0, "unknown_system": 10 },
     });
     assert_eq!(json!(report)["today"]["safeguards"], expected);
     let html = report.document().html();

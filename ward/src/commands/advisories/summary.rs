@@ -79,6 +79,7 @@ impl Summary {
         own.epss_ms = own.epss_ms.max(more.epss_ms);
         own.rows_taken += more.rows_taken;
         own.rows_skipped += more.rows_skipped;
+        own.support_dates += more.support_dates;
         own.files += more.files;
         own.other_records += more.other_records;
         if let Some(count) = more.indicators {
@@ -204,7 +205,12 @@ impl Output for Summary {
         let content = &self.content;
         let has_only_indicators = content.indicators.is_some()
             && (content.advisories, content.kev_ms, content.epss_ms) == (0, None, None);
-        let totals = self.totals.as_ref().filter(|_| !has_only_indicators);
+        // The totals are about advisories, and would deny what the dates have found.
+        let has_only_dates = content.support_dates > 0 && content.advisories == 0;
+        let totals = self
+            .totals
+            .as_ref()
+            .filter(|_| !has_only_indicators && !has_only_dates);
         if let Some(totals) = totals {
             let affected = totals.affected_devices;
             let questions = totals.question_devices;
@@ -253,6 +259,9 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
     });
     let mut parts: Vec<_> = dated.collect();
     parts.extend(content.indicators.map(|count| counted(count, "indicator")));
+    if content.support_dates > 0 {
+        parts.push(counted(content.support_dates, "end-of-support date"));
+    }
     if content.advisories > 0 || parts.is_empty() {
         parts.insert(0, counted(content.advisories, "advisory"));
     }

@@ -13,6 +13,7 @@ mod hardening;
 mod hosts;
 mod indicator;
 mod segments;
+mod support;
 
 use collector_api::alert::AlertKind;
 use common::status::Status;
@@ -41,6 +42,9 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::CutOff => segments::cut_off(case),
         Rule::DefaultName => gateways::default_name(case, row),
         Rule::DuplicateName => gateways::duplicate_name(case, row),
+        Rule::EndOfSupport | Rule::SupportEnding | Rule::UnclearSystem => {
+            support::has_ended(rule, case, row)
+        }
         Rule::Indicator => of_indicator(case),
         Rule::Mds2 => hardening::mds2(case, row),
         Rule::OldPassword => hardening::old_password(case, row),

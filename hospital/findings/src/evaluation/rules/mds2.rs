@@ -46,7 +46,7 @@ impl Question {
     }
 
     pub(in crate::evaluation) fn answer(&self, row: &Row) -> Option<Mds2Answer> {
-        Mds2Answer::parse(row.declared.get(self.field))
+        Mds2Answer::parse(row.own_or_of_model(self.field))
     }
 
     /// The severity on this device, and the reason for it.

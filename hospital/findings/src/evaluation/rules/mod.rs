@@ -2,7 +2,7 @@
 //! them.
 
 pub(super) mod advisory;
-mod alarms;
+pub(super) mod alarms;
 mod archive_gap;
 mod certificate;
 mod clear_password;
@@ -26,6 +26,7 @@ mod risky_port;
 mod scan_vulnerability;
 pub(super) mod segment_violation;
 mod silent;
+mod support;
 mod suricata_alert;
 #[cfg(test)]
 pub(super) mod testing;
@@ -41,6 +42,7 @@ use collector_api::alarm::AlarmRule;
 
 use super::detection::{Detection, Input};
 use super::rule::Rule;
+use super::support::Phase;
 
 pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
     match rule {
@@ -56,6 +58,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::DefaultName => default_name::detect(input),
         Rule::DiskSpace => disk_space::detect(input),
         Rule::DuplicateName => duplicate_name::detect(input),
+        Rule::EndOfSupport => support::detect(input, Phase::Ended),
         Rule::Indicator => indicator::detect(input),
         Rule::Mds2 => mds2::detect(input),
         Rule::NotEnrolled => not_enrolled::detect(input),
@@ -69,8 +72,10 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::ScanVulnerability => scan_vulnerability::detect(input),
         Rule::SegmentViolation => segment_violation::detect(input),
         Rule::Silent => silent::detect(input),
+        Rule::SupportEnding => support::detect(input, Phase::Ending),
         Rule::SuricataAlert => suricata_alert::detect(input),
         Rule::UnapprovedFirmware => unapproved_firmware::detect(input),
+        Rule::UnclearSystem => support::detect(input, Phase::Unclear),
         Rule::UnexpectedMessage => alarms::detect(input, AlarmRule::UnexpectedMessage),
         Rule::UnusedPort => unused_port::detect(input),
         Rule::UnusualVolume => alarms::detect(input, AlarmRule::UnusualVolume),

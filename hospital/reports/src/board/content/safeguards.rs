@@ -87,6 +87,12 @@ fn firmware(it: Firmware) -> String {
 fn hardening(now: &Safeguards) -> String {
     let it = now.hardening;
     let groups = [
+        (now.support.ended, "no longer supported"),
+        (now.support.ending, "losing support within a year"),
+        (
+            now.support.unknown_system,
+            "with an unknown operating system",
+        ),
         (it.old_password, "overdue for a new password"),
         (it.old_scan, "overdue for a security scan"),
         (it.mds2, "lacking a protection according to the maker"),

@@ -20,6 +20,7 @@ pub(crate) struct Safeguards {
     pub(crate) routes: Option<Routes>,
     pub(crate) firmware: Option<Firmware>,
     pub(crate) hardening: Hardening,
+    pub(crate) support: Support,
 }
 
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -62,6 +63,14 @@ pub(crate) struct Hardening {
     pub(crate) mds2_recorded: u64,
 }
 
+/// Devices by the support of their operating systems and models. One may count several times.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub(crate) struct Support {
+    pub(crate) ended: u64,
+    pub(crate) ending: u64,
+    pub(crate) unknown_system: u64,
+}
+
 #[derive(Debug, Clone, Copy, Serialize)]
 pub(crate) struct Alarms {
     pub(crate) count: u64,
@@ -76,6 +85,7 @@ impl Safeguards {
         let read = &sources.safeguards;
         let rows = &sources.snapshot.rows;
         let devices = count(rows, Row::is_in_service);
+        let totals = sources.findings.totals.as_ref();
         let with_finding = |rule: Rule| {
             let all = sources.findings.findings.iter();
             let all = all.filter(|it| it.rule == rule.as_str());
@@ -84,7 +94,10 @@ impl Safeguards {
         };
         let has_form = |row: &Row| {
             let answers = [Field::EncryptionAtRest, Field::SecondFactor];
-            row.is_in_service() && answers.iter().any(|it| !row.declared.get(*it).is_empty())
+            row.is_in_service()
+                && answers
+                    .iter()
+                    .any(|it| !row.own_or_of_model(*it).is_empty())
         };
         Self {
             segments: read.segments.as_ref().map(|it| Segments::new(it, devices)),
@@ -98,6 +111,13 @@ impl Safeguards {
                 unapproved: count(all, |device| device.is_approved == Some(false)),
                 unchecked: count(all, |device| device.is_approved.is_none()),
             }),
+            support: Support {
+                ended: with_finding(Rule::EndOfSupport),
+                ending: with_finding(Rule::SupportEnding),
+                unknown_system: totals
+                    .and_then(|it| it.unknown_system_devices)
+                    .unwrap_or(devices),
+            },
             hardening: Hardening {
                 old_password: with_finding(Rule::OldPassword),
                 old_scan: with_finding(Rule::OldScan),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use collector_api::finding::{FindingState, QUESTION};
 use collector_api::v1::{Finding, Occurrence};
+use findings::evaluation::Rule;
 use findings::patch::PatchState;
 use findings::{Rating, plain};
 use inventory::{MOST_CRITICAL, phrases};
@@ -57,8 +58,8 @@ impl Weakness {
         let open = |finding: &Finding| {
             let all = finding.occurrences.iter();
             let open: Vec<_> = all.filter(|it| it.is(FindingState::Open)).collect();
-            (finding.rule != QUESTION && !open.is_empty())
-                .then(|| Self::new(finding, &open, now_ms))
+            let is_question = [QUESTION, Rule::UnclearSystem.as_str()].contains(&&*finding.rule);
+            (!is_question && !open.is_empty()).then(|| Self::new(finding, &open, now_ms))
         };
         findings.iter().filter_map(open).collect()
     }

@@ -1,0 +1,176 @@
+//! When the support of operating systems ends, and which releases a text may mean (ADR 0102).
+//!
+//! `dates.txt` has the dates that Ward ships, with their sources.
+
+mod release;
+mod terms;
+mod windows;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub use self::release::{Release, SupportEnd};
+use self::terms::{is_number, terms};
+
+/// A file of endoflife.date.
+#[derive(Debug, Clone, Default)]
+pub struct SupportDates {
+    pub releases: Vec<Release>,
+    /// 0 for a file of the old API, which has no date.
+    pub updated_ms: u64,
+    pub(crate) is_of_old_api: bool,
+    pub(crate) notes: Vec<String>,
+}
+
+/// The known releases of operating systems. The default has those that Ward ships.
+#[derive(Debug)]
+pub struct Systems {
+    by_product: BTreeMap<String, BTreeMap<String, Release>>,
+}
+
+impl SupportDates {
+    /// A file of the old API names its product only in its own name, as `windows.json` does.
+    pub(crate) fn with_product_of(&self, file: &str) -> Self {
+        let mut dates = self.clone();
+        if !self.is_of_old_api {
+            return dates;
+        }
+
+        // A browser calls a second download `windows (1).json`.
+        let name = file.rsplit('/').next().unwrap_or_default();
+        let product = name
+            .split(['.', ' ', '(', '?'])
+            .next()
+            .unwrap_or_default()
+            .to_lowercase();
+        for release in &mut dates.releases {
+            release.product.clone_from(&product);
+        }
+
+        dates.notes.clear();
+        if shipped().all(|release| release.product != product) {
+            dates.notes.push(format!(
+                "by its name it is about a further system {product:?}; to update a system that \
+                 Ward knows, name it as endoflife.date does, such as windows.json"
+            ));
+        }
+        dates
+    }
+}
+
+impl Systems {
+    /// Files replace the shipped releases one by one, and newer files those of older ones.
+    pub(crate) fn new(mut files: Vec<Arc<SupportDates>>) -> Self {
+        files.sort_by_key(|file| file.updated_ms);
+        let of_files = files.iter().flat_map(|file| file.releases.iter().cloned());
+
+        let mut by_product = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for release in shipped().chain(of_files) {
+            let releases = by_product.entry(release.product.clone()).or_default();
+
+            // A file from before an end was announced does not take it back.
+            if release.end != SupportEnd::NotAnnounced || !releases.contains_key(&release.cycle) {
+                releases.insert(release.cycle.clone(), release);
+            }
+        }
+        Self { by_product }
+    }
+
+    /// The releases that a text may mean. `None` if it names no known product, and empty if it
+    /// names several, or a release that is not known.
+    #[must_use]
+    pub fn candidates(&self, text: &str) -> Option<Vec<&Release>> {
+        let typed = terms(text);
+        let is_windows = windows::is_named(&typed);
+
+        match self.other_products(&typed)[..] {
+            [] if is_windows => {
+                let all = windows::PRODUCTS
+                    .into_iter()
+                    .flat_map(|it| self.releases(it));
+                Some(windows::candidates(typed, all))
+            }
+            [] => None,
+            [product] if !is_windows => Some(self.numbered(product, &typed)),
+            _ => Some(Vec::new()),
+        }
+    }
+
+    fn releases<'a>(&'a self, product: &str) -> impl Iterator<Item = &'a Release> + use<'a> {
+        self.by_product
+            .get(product)
+            .into_iter()
+            .flat_map(BTreeMap::values)
+    }
+
+    /// The products that are named, apart from Windows.
+    fn other_products(&self, typed: &[String]) -> Vec<&str> {
+        let is_named = |product: &&str| {
+            let name = terms(product);
+            // `linux` is the kernel, and also a part of the names of distributions.
+            if *product == "linux" {
+                return typed.starts_with(&name) && typed.get(1).is_some_and(|it| is_number(it));
+            }
+            !name.is_empty()
+                && !windows::is_named(&name)
+                && name.iter().all(|it| typed.contains(it))
+        };
+        let named = Vec::from_iter(self.by_product.keys().map(String::as_str).filter(is_named));
+
+        // `CentOS Stream` is not `CentOS`.
+        let is_part = |part: &str| named.iter().any(|it| *it != part && it.starts_with(part));
+        named
+            .iter()
+            .copied()
+            .filter(|product| !is_part(product))
+            .collect()
+    }
+
+    /// The releases that any number of the text may mean; all of them if it has none.
+    fn numbered(&self, product: &str, typed: &[String]) -> Vec<&Release> {
+        let service_pack = typed
+            .iter()
+            .find_map(|term| term.strip_prefix("sp").filter(|it| is_number(it)));
+        let numbers =
+            typed
+                .iter()
+                .filter(|term| is_number(term))
+                .map(|number| match service_pack {
+                    Some(pack) => format!("{number}.{pack}."),
+                    None => format!("{number}."),
+                });
+        let numbers = Vec::from_iter(numbers);
+
+        let is_meant = |release: &&Release| {
+            let cycle = format!("{}.", release.cycle);
+            let fits = |number: &String| number.starts_with(&cycle) || cycle.starts_with(number);
+            numbers.is_empty() || numbers.iter().any(fits)
+        };
+        let mut meant = Vec::from_iter(self.releases(product).filter(is_meant));
+
+        // Solaris has the releases `11` and `11.4`, and the second does not mean the first.
+        if let [number] = &numbers[..]
+            && let Some(exact) = meant.iter().copied().find(|release| {
+                release.cycle.contains('.') && number.starts_with(&format!("{}.", release.cycle))
+            })
+        {
+            meant = vec![exact];
+        }
+        meant
+    }
+}
+
+impl Default for Systems {
+    fn default() -> Self {
+        Self::new(Vec::new())
+    }
+}
+
+fn shipped() -> impl Iterator<Item = Release> {
+    let lines = include_str!("dates.txt").lines();
+    lines
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .map(|line| {
+            Release::of_line(line).expect("every test that has a catalog reads the shipped dates")
+        })
+}
