@@ -8,7 +8,7 @@ use std::time::Instant;
 use collector_api::finding::FindingState;
 use common::document::DocumentKind;
 use common::ids::{NAME_BYTES_MAX, is_id};
-use findings::evaluation::{Entry, Register};
+use findings::evaluation::{Entry, Register, alarm_subject};
 use findings::host::StoredHosts;
 use findings::{Rating, Severity};
 use inventory::Row;
@@ -38,7 +38,7 @@ struct Latest {
     last_seen: LastSeen,
 }
 
-/// When an alert or a contact with an indicator last occurred: by subject, then by device.
+/// When an alarm, alert or contact with an indicator last occurred: by subject, then by device.
 type LastSeen = HashMap<String, HashMap<String, u64>>;
 
 impl Cases {
@@ -97,6 +97,10 @@ impl Cases {
             *last_ms = time_ms.max(*last_ms);
         };
         for row in rows {
+            let alarms = row.observed.iter().flat_map(|seen| &seen.alarms);
+            for alarm in alarms.filter(|it| Severity::named(&it.severity) == Severity::High) {
+                note(&alarm_subject(alarm), row.id.clone(), alarm.latest_ms());
+            }
             for alert in row.hosts.iter().flat_map(|host| &host.alerts) {
                 note(&alert.id, row.id.clone(), alert.last_seen_ms);
             }

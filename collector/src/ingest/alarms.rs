@@ -12,7 +12,7 @@ use crate::model::Device;
 impl<'a> Ingest<'a> {
     /// Returns whether the alarm is new.
     pub(super) fn raise(&mut self, device_id: &str, device: &mut Device, alarm: Alarm) -> bool {
-        let raised = alarms::list::add(&mut device.alarms, alarm);
+        let raised = alarms::list::add(&mut device.alarms, alarm, self.ordered_ms(device_id));
         let is_new = !raised.is_empty();
         for alarm in raised {
             let event = self.event(EventKind::Alarm, device_id, format!("{}.", alarm.sentence));
@@ -24,6 +24,34 @@ impl<'a> Ingest<'a> {
             });
         }
         is_new
+    }
+
+    /// The cause of the alarm at `position` has recurred, though it is no longer new to the device.
+    /// That is another alarm only after an order, or an update would raise one every day.
+    pub(super) fn repeat(
+        &mut self,
+        device_id: &str,
+        device: &mut Device,
+        position: usize,
+        time_ms: u64,
+    ) {
+        let former = &mut device.alarms[position];
+        former.repeated_ms = former.repeated_ms.max(time_ms);
+
+        if (former.time_ms..time_ms).contains(&self.ordered_ms(device_id)) {
+            let alarm = Alarm {
+                time_ms,
+                repeated_ms: 0,
+                ..former.clone()
+            };
+            self.raise(device_id, device, alarm);
+        }
+    }
+
+    /// When the device was last contained or released, or 0.
+    pub(super) fn ordered_ms(&self, device_id: &str) -> u64 {
+        let enrolled = self.scope.view.devices.get(device_id);
+        enrolled.map_or(0, |device| device.ordered_ms)
     }
 
     /// What was last read of the cluster, and the device in it.

@@ -19,6 +19,8 @@ impl Ingest<'_> {
         first_event: usize,
         has_new_fingerprint: bool,
     ) {
+        self.check_former_identities(device_id, device, first_event);
+
         let identifies = |name: &str| {
             [fact::MAC, fact::HL7_EUI64].contains(&name)
                 || (has_new_fingerprint && fingerprint::includes(name))
@@ -39,6 +41,7 @@ impl Ingest<'_> {
             service: String::new(),
             sentence: format!("the {name} of {device_id} has changed from {before} to {after}"),
             subject: after.clone(),
+            repeated_ms: 0,
         };
         let is_new = self.raise(device_id, device, alarm);
         self.tally.has_changed_identity |= is_new;

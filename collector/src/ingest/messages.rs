@@ -244,6 +244,7 @@ fn alarm(kind: &str, service: &str, time_ms: u64, sentence: String) -> Alarm {
         service: service.to_owned(),
         sentence,
         subject: kind.to_owned(),
+        repeated_ms: 0,
     }
 }
 

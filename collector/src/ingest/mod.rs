@@ -14,6 +14,7 @@ mod identity;
 mod incidents;
 mod messages;
 mod numbering;
+mod recurrence;
 use common::ids::GatewayId;
 pub(crate) mod scope;
 #[cfg(test)]
@@ -134,6 +135,9 @@ pub(crate) fn records(
     ingest.report_duplicates();
     (ingest.sequence, ingest.time) = (0, clock.now());
     ingest.check_new_kinds();
+    for activity in &report.request.activity {
+        ingest.check_used_kinds(activity, clock);
+    }
     ingest.check_volumes(store)?;
     Ok(ingest.finish(report, clock))
 }
@@ -145,6 +149,7 @@ pub(crate) fn activity(observations: &mut Observations, view: &ClusterView, repo
         conversation,
         age_ms,
         answers: seen,
+        ..
     } in &report.request.activity
     {
         let Some(id) = conversation else {

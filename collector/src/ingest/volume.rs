@@ -12,7 +12,7 @@ use findings::Severity;
 use findings::limits::ALARM_OPEN_MS;
 
 use super::Ingest;
-use crate::model::{Device, Traffic};
+use crate::model::{Device, LaterVolume, Traffic};
 use crate::store::Store;
 
 /// The counters of a report, by device and number of the conversation.
@@ -71,6 +71,14 @@ impl Ingest<'_> {
         self.now_ms < day * DAY_MS + ALARM_OPEN_MS
     }
 
+    /// If the device has an alarm of volume on this day: when that last occurred, or the time of a
+    /// later order. The day's sums stay too high, so only later traffic shows that it recurs.
+    fn volume_reported_ms(&self, device_id: &str, device: &Device, day: u64) -> Option<u64> {
+        let mut alarms = device.alarms.iter();
+        let alarm = alarms.find(|it| it.is(AlarmRule::UnusualVolume) && it.day() == day)?;
+        Some(alarm.latest_ms().max(self.ordered_ms(device_id)))
+    }
+
     /// Returns whether it has read earlier days.
     fn check_volume(
         &mut self,
@@ -85,9 +93,12 @@ impl Ingest<'_> {
             let hour = counter.hour;
             let day = counter.hour / 24;
             let time_ms = counter.time_ms;
+            let reported_ms = self.volume_reported_ms(device_id, device, day);
             let stored = &mut device.conversations[index];
             store.fill_series(&mut series, stored.number, (hour, day..day + 1))?;
             series.add(hour, counter.traffic.counts());
+            let later =
+                reported_ms.map(|since_ms| add_later(&mut stored.later_volume, since_ms, &counter));
             stored.volume_limits.take_if(|limits| limits.day != day);
             if counter.is_time_guessed {
                 // This day may now have the traffic of many others, so it has no limits.
@@ -103,7 +114,7 @@ impl Ingest<'_> {
             }
             let limits = (stored.volume_limits).get_or_insert_with(|| Box::new(series.limits(day)));
             // The last, because bytes say more than flows.
-            let Some(excess) = series.excesses(hour, limits).pop() else {
+            let Some(excess) = later.unwrap_or(&series).excesses(hour, limits).pop() else {
                 continue;
             };
             let alarm = Alarm {
@@ -113,6 +124,7 @@ impl Ingest<'_> {
                 service: stored.service.clone(),
                 sentence: excess.sentence(device_id, &stored.service),
                 subject: excess.measure.as_str().to_owned(),
+                repeated_ms: 0,
             };
             if !self.is_replacement(device_id, time_ms) {
                 self.raise(device_id, device, alarm);
@@ -120,4 +132,20 @@ impl Ingest<'_> {
         }
         Ok(has_read_history)
     }
+}
+
+/// Adds a counter if it is after `since_ms`, and returns all traffic after that time.
+fn add_later<'a>(
+    later: &'a mut Option<Box<LaterVolume>>,
+    since_ms: u64,
+    counter: &Counter,
+) -> &'a Series {
+    later.take_if(|former| former.since_ms != since_ms);
+    let later = later.get_or_insert_default();
+    later.since_ms = since_ms;
+
+    if counter.time_ms > since_ms {
+        later.series.add(counter.hour, counter.traffic.counts());
+    }
+    &later.series
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alarms::volume::{Counts, Limits};
+use alarms::volume::{Counts, Limits, Series};
 use collector_api::v1::{
     Alarm, Answers, ConversationId, Event, ObservedCertificate, ObservedFact, RuleAudit,
 };
@@ -34,6 +34,13 @@ pub(crate) struct Device {
     pub(crate) alarms: Vec<Alarm>,
 }
 
+/// The traffic of a conversation after an alarm of volume.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LaterVolume {
+    pub(crate) since_ms: u64,
+    pub(crate) series: Series,
+}
+
 /// One conversation; the fields are those of the contract's `Conversation`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Conversation {
@@ -63,6 +70,8 @@ pub(crate) struct Conversation {
     pub(crate) other_audit: Option<Box<RuleAudit>>,
     /// Of the day of its last counter, if they were needed. They are not stored.
     pub(crate) volume_limits: Option<Box<Limits>>,
+    /// It is not stored.
+    pub(crate) later_volume: Option<Box<LaterVolume>>,
     /// Its traffic of the last day by hour since 1970, so that the list needs no query.
     pub(crate) recent: Vec<(u64, Traffic)>,
 }
@@ -115,7 +124,8 @@ impl Device {
         let facts = self.facts.iter_mut().map(|it| &mut it.last_seen_ms);
         let certificates = self.certificates.iter_mut().map(|it| &mut it.last_seen_ms);
         let refusal = self.last_refusal.iter_mut().map(|it| &mut it.time_ms);
-        let alarms = self.alarms.iter_mut().map(|it| &mut it.time_ms);
+        let alarms = self.alarms.iter_mut();
+        let alarms = alarms.flat_map(|it| [&mut it.time_ms, &mut it.repeated_ms]);
         let own = [
             &mut self.last_seen_ms,
             &mut self.silent_since_ms,

@@ -19,7 +19,7 @@ pub(crate) use active_hours::ActiveHours;
 use collector_api::event::EventKind;
 use collector_api::v1::Event;
 use common::time::HOUR_MS;
-pub(crate) use device::{Conversation, Device, Traffic};
+pub(crate) use device::{Conversation, Device, LaterVolume, Traffic};
 pub(crate) use feed::{
     Feed, FeedAddress, FeedChange, FeedCredentials, FeedFile, FeedSource, FeedStatus, Remark,
     Validators,

@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::Collector;
 use crate::cluster::view::Absences;
+use crate::cluster::view::ClusterView;
 use crate::limits::{
     ABSENCES_TTL, ALARM_RETENTION_MS, CHECK_INTERVAL, CONFIRMATION_INTERVAL, EXPIRY_INTERVAL,
     FLUSH_DEVICES_MAX, FLUSH_INTERVAL, HOST_RETENTION_MS, RETENTION_MS,
@@ -118,7 +119,8 @@ impl Collector {
         let mut changes =
             expired_devices(&observations, |ms| reported.has_passed(ms, RETENTION_MS));
         let is_old = |ms| reported.has_passed(ms, ALARM_RETENTION_MS);
-        expire_alarms(&observations, &mut changes, is_old);
+        let view = self.directory.view().unwrap_or_default();
+        expire_alarms(&observations, &view, &mut changes, is_old);
         let expired = observations
             .hosts
             .iter()
@@ -216,10 +218,18 @@ fn expired_devices(observations: &Observations, is_expired: impl Fn(u64) -> bool
 
 fn expire_alarms(
     observations: &Observations,
+    view: &ClusterView,
     changes: &mut Changes,
     is_expired: impl Fn(u64) -> bool,
 ) {
     for (id, device) in &observations.devices {
+        // A device needs its alarms after its return, however late, to show that one recurs.
+        let enrolled = view.devices.get(id);
+        let order = enrolled.filter(|it| it.ordered_ms != 0 && !it.is_revoked);
+        if order.is_some_and(|it| it.is_contained || !is_expired(it.ordered_ms)) {
+            continue;
+        }
+
         let has_expired = device.alarms.iter().any(|it| is_expired(it.time_ms));
         // `expired_devices` has listed them by id.
         if has_expired && changes.removed_devices.binary_search(id).is_err() {

@@ -125,6 +125,7 @@ fn add_conversation(device: &mut Device, row: &Row<'_>) -> rusqlite::Result<()> 
         kinds_first_seen_ms: from_json(row, "kinds_first_seen_ms")?,
         other_audit: None,
         volume_limits: None,
+        later_volume: None,
         recent: Vec::new(),
     });
     Ok(())

@@ -1,7 +1,7 @@
 //! What is known of one conversation: its local connection, names, kinds of message, mechanisms
 //! of passwords, and traffic.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::net::IpAddr;
 use std::time::Instant;
 
@@ -13,8 +13,9 @@ use routes::RulesDigest;
 
 use super::answers::Answers;
 use super::events::{Events, bounded_text, fact};
+use super::kinds::Kinds;
 use super::latest::Latest;
-use super::limits::{MESSAGE_KINDS_MAX, UNUSED_TIME};
+use super::limits::UNUSED_TIME;
 use super::observation::{ConversationKey, LocalPeer};
 use super::passwords::Passwords;
 
@@ -27,7 +28,7 @@ pub(super) struct Conversation {
     /// Of the data sets that the device stores.
     equipment: Latest<Names>,
     server_names: Latest<Names>,
-    kinds: BTreeSet<String>,
+    kinds: Kinds,
     passwords: Passwords,
     /// Kinds, passwords or names of the server wait for a record.
     has_news: bool,
@@ -38,8 +39,14 @@ pub(super) struct Conversation {
     pub(super) answers: Answers,
 }
 
-/// What the next report has of each conversation that was active: when, and its answers.
-pub(super) type Active = HashMap<ConversationKey, (Instant, Answers)>;
+/// What the next report has of each conversation that was active.
+pub(super) type Active = HashMap<ConversationKey, ActiveState>;
+
+pub(super) struct ActiveState {
+    pub(super) at: Instant,
+    pub(super) answers: Answers,
+    pub(super) kinds: Kinds,
+}
 
 /// The connection between this gateway and the device or the server.
 #[derive(Hash, PartialEq)]
@@ -70,7 +77,7 @@ impl Conversation {
             device_names: Latest::default(),
             equipment: Latest::default(),
             server_names: Latest::default(),
-            kinds: BTreeSet::new(),
+            kinds: Kinds::default(),
             passwords: Passwords::default(),
             has_news: false,
             traffic: Traffic::default(),
@@ -135,11 +142,8 @@ impl Conversation {
     }
 
     /// A message of this kind has passed. Returns whether that is news.
-    pub(super) fn add_kind(&mut self, kind: &str) -> bool {
-        let is_new = self.kinds.len() < MESSAGE_KINDS_MAX && !self.kinds.contains(kind);
-        if is_new {
-            self.kinds.insert(kind.to_owned());
-        }
+    pub(super) fn add_kind(&mut self, kind: &str, at: Instant) -> bool {
+        let is_new = self.kinds.mark_used(kind, at);
         self.has_news |= is_new;
         is_new
     }
@@ -172,7 +176,11 @@ impl Conversation {
 
     /// Puts its present state into the next report.
     pub(super) fn mark_active(&self, active: &mut Active) {
-        let state = (self.active_at, self.answers);
+        let state = ActiveState {
+            at: self.active_at,
+            answers: self.answers,
+            kinds: self.kinds.clone(),
+        };
         if let Some(known) = active.get_mut(&self.key) {
             *known = state;
         } else {
@@ -211,7 +219,7 @@ impl Conversation {
             listen: link.listen.map(|it| it.to_string()).unwrap_or_default(),
             tls: link.tls.to_owned(),
             plaintext_fallback: link.is_plaintext,
-            message_kinds: self.kinds.iter().cloned().collect(),
+            message_kinds: self.kinds.names(),
             server_facts: self.server_names.get().map(facts).unwrap_or_default(),
             passwords: self.passwords.to_wire(events),
             audited_rules: link.audit.map(|it| it.to_string()).unwrap_or_default(),

@@ -1,14 +1,15 @@
 //! Follows the requests and answers of one direction of a flow, on the byte path. An accepted
-//! message costs two counters; only a new kind of message and a rejection enter the queue.
+//! message costs two counters; only rejections, and each kind once a second, enter the queue.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
 
 use protocols::exchange::{ExchangeEvent, ExchangeReader};
 
-use super::limits::{HELD_BYTES_MAX, MESSAGE_KINDS_MAX};
+use super::limits::{HELD_BYTES_MAX, MESSAGE_KINDS_MAX, SWEEP_INTERVAL};
 use super::observation::{FlowCounters, Observation};
 use super::queue::CURRENT;
 
@@ -20,17 +21,24 @@ static EXCESS_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 pub(super) struct ExchangeTap {
     reader: ExchangeReader,
-    /// The hashes of the kinds that were reported.
-    kinds: Vec<u64>,
+    kinds: ReportedKinds,
     /// What the reader holds beyond a usual header.
     excess_bytes: usize,
+}
+
+/// The kinds that were reported lately. A flow may last for months, and the collector must learn
+/// that an unexpected kind recurs in it.
+#[derive(Default)]
+struct ReportedKinds {
+    hashes: Vec<u64>,
+    expires_at: Option<Instant>,
 }
 
 impl ExchangeTap {
     pub(super) fn new(reader: ExchangeReader) -> Self {
         Self {
             reader,
-            kinds: Vec::new(),
+            kinds: ReportedKinds::default(),
             excess_bytes: 0,
         }
     }
@@ -42,7 +50,7 @@ impl ExchangeTap {
         let mut was_answered = [false; 2];
         let mut found = |event: ExchangeEvent<'_>| {
             let purpose = match event {
-                ExchangeEvent::Kind(kind) => return report_kind(&mut self.kinds, flow, kind),
+                ExchangeEvent::Kind(kind) => return self.kinds.report(flow, kind),
                 ExchangeEvent::Accepted(purpose) => {
                     flow.acceptances[purpose as usize].fetch_add(1, Ordering::Relaxed);
                     purpose
@@ -88,11 +96,19 @@ impl Drop for ExchangeTap {
     }
 }
 
-fn report_kind(reported: &mut Vec<u64>, flow: &Arc<FlowCounters>, kind: &str) {
-    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(kind);
-    let is_new = reported.len() < MESSAGE_KINDS_MAX && !reported.contains(&hash);
-    if is_new && push(Observation::Kind(Arc::clone(flow), kind.into())) {
-        reported.push(hash);
+impl ReportedKinds {
+    fn report(&mut self, flow: &Arc<FlowCounters>, kind: &str) {
+        let now = sys::clock::monotonic();
+        if self.expires_at.is_none_or(|end| end <= now) {
+            self.hashes.clear();
+            self.expires_at = Some(now + SWEEP_INTERVAL);
+        }
+
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(kind);
+        let is_due = self.hashes.len() < MESSAGE_KINDS_MAX && !self.hashes.contains(&hash);
+        if is_due && push(Observation::Kind(Arc::clone(flow), kind.into())) {
+            self.hashes.push(hash);
+        }
     }
 }
 

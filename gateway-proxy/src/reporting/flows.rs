@@ -38,6 +38,8 @@ pub(super) struct Flows {
     changed: Vec<Shared>,
     /// The conversations with a provisional rejection.
     provisional: Vec<Shared>,
+    /// The conversations of devices whose kinds of message were used since the last sweep.
+    with_used_kinds: Vec<Shared>,
     /// Of all readers.
     held_bytes: usize,
 }
@@ -152,11 +154,17 @@ impl Flows {
         self.held_bytes += flow.held_bytes();
     }
 
-    pub(super) fn add_kind(&mut self, number: u64, kind: &str) {
-        if let Some(flow) = self.live.get(&number)
-            && flow.conversation.borrow_mut().add_kind(kind)
-        {
+    pub(super) fn add_kind(&mut self, number: u64, kind: &str, at: Instant) {
+        let Some(flow) = self.live.get(&number) else {
+            return;
+        };
+
+        if flow.conversation.borrow_mut().add_kind(kind, at) {
             self.changed.push(Rc::clone(&flow.conversation));
+        }
+        // The last sweep may have counted the message's bytes already.
+        if flow.peer.is_device() && flow.counted.flows > 0 {
+            self.with_used_kinds.push(Rc::clone(&flow.conversation));
         }
     }
 
@@ -221,6 +229,9 @@ impl Flows {
             }
             !has_ended
         });
+        for conversation in self.with_used_kinds.drain(..) {
+            conversation.borrow().mark_active(active);
+        }
         self.provisional.retain(|shared| {
             let mut conversation = shared.borrow_mut();
             for rejections in conversation.answers.settle(now).into_iter().flatten() {
@@ -285,7 +296,7 @@ impl LiveFlow {
             Disclosure::Names(names) => {
                 has_news |= conversation.set_server_names(names, events.now)
             }
-            Disclosure::Ftp => has_news |= conversation.add_kind("FTP"),
+            Disclosure::Ftp => has_news |= conversation.add_kind("FTP", events.now),
             Disclosure::TlsVersion(version) => self.tls = Some(version),
             Disclosure::Password(mechanism) => {
                 self.passwords.insert(mechanism);

@@ -16,6 +16,7 @@ mod events;
 mod exchange;
 mod firewall_gaps;
 mod flows;
+mod kinds;
 mod latest;
 mod limits;
 mod log;

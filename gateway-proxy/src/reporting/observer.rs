@@ -131,7 +131,7 @@ impl<'a> Observer<'a> {
             Observation::Sample(flow, direction, bytes) => {
                 self.flows.read(flow.number, direction, &bytes, events);
             }
-            Observation::Kind(flow, kind) => self.flows.add_kind(flow.number, &kind),
+            Observation::Kind(flow, kind) => self.flows.add_kind(flow.number, &kind, events.now),
             Observation::Rejection(flow, purpose, rejection) => {
                 self.flows.add_rejection(flow.number, purpose, rejection)
             }
@@ -162,7 +162,7 @@ impl<'a> Observer<'a> {
             self.tallies.scan(interval_max, now);
             self.shared
                 .active()
-                .retain(|_, (at, _)| now < *at + UNUSED_TIME);
+                .retain(|_, state| now < state.at + UNUSED_TIME);
         }
         if let dropped @ 1.. = std::mem::take(&mut events.dropped) {
             self.tallies.add(Incident::Lost(QUEUE_FULL), now, dropped);

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
 
 use arc_swap::ArcSwapOption;
 use collector_api::limits::SOURCE_ADDRESSES_MAX;
@@ -12,7 +11,7 @@ use collector_api::{CollectorClient, v1};
 use common::backoff::{Backoff, jitter};
 use tokio::time::{sleep, timeout};
 
-use super::answers::Answers;
+use super::conversation::ActiveState;
 use super::limits::{
     REPORT_ACTIVITY_MAX, REPORT_INTERVAL, REPORT_RETRY_INTERVAL, REPORT_WARNING_DELAY,
     STOP_SEND_TIMEOUT,
@@ -159,10 +158,12 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendErro
     Ok(if is_empty { 0 } else { backlog })
 }
 
-fn activity((conversation, (at, answers)): &(ConversationKey, (Instant, Answers))) -> v1::Activity {
+fn activity((conversation, state): &(ConversationKey, ActiveState)) -> v1::Activity {
+    let now = sys::clock::monotonic();
     v1::Activity {
         conversation: Some(conversation.to_wire()),
-        age_ms: at.elapsed().as_millis() as u64,
-        answers: Some(answers.to_wire(sys::clock::monotonic())),
+        age_ms: state.at.elapsed().as_millis() as u64,
+        answers: Some(state.answers.to_wire(now)),
+        kinds: state.kinds.ages(now),
     }
 }

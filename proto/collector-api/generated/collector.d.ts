@@ -8,6 +8,7 @@ declare namespace collector {
     service: string;
     sentence: string;
     subject: string;
+    repeated_ms: number;
   }
   interface Answers {
     sent_ms: number;

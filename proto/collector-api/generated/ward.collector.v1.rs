@@ -121,7 +121,7 @@ pub struct ReportResponse {
     pub store_lost_ms: u64,
 }
 /// When a conversation was last active. It is not logged, and not counted.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Activity {
     /// The conversation.
     #[prost(message, optional, tag = "1")]
@@ -132,6 +132,19 @@ pub struct Activity {
     /// Absent if the gateway is too old to read answers.
     #[prost(message, optional, tag = "3")]
     pub answers: ::core::option::Option<AnswerAges>,
+    /// The kinds of message that have passed. Gateways before 0.4.0 report none.
+    #[prost(message, repeated, tag = "4")]
+    pub kinds: ::prost::alloc::vec::Vec<KindAge>,
+}
+/// When a kind of message last passed in a conversation.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KindAge {
+    /// Such as `QRY^A19`.
+    #[prost(string, tag = "1")]
+    pub kind: ::prost::alloc::string::String,
+    /// How long before `now_ms`.
+    #[prost(uint64, tag = "2")]
+    pub age_ms: u64,
 }
 /// What an edge has seen of a conversation since its start. Each age is how long before `now_ms`
 /// something last happened, and is absent for never.
@@ -2040,6 +2053,9 @@ pub struct Alarm {
     /// The kind of message, the new value of a fact, or the measure of volume.
     #[prost(string, tag = "6")]
     pub subject: ::prost::alloc::string::String,
+    /// When it last recurred without becoming another alarm, or 0.
+    #[prost(uint64, tag = "7")]
+    pub repeated_ms: u64,
 }
 /// DICOM's equipment attributes. They describe an image's maker, which need not be its sender.
 /// Each is empty if it is unknown.
@@ -4505,6 +4521,9 @@ pub struct ListIndicatorsRequest {
     /// Whether they are only counted.
     #[prost(bool, tag = "3")]
     pub only_summary: bool,
+    /// If not empty: only these values. A collector before 0.4.0 ignores it.
+    #[prost(string, repeated, tag = "4")]
+    pub values: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A value that a STIX or MISP file lists.
 #[derive(serde::Serialize)]

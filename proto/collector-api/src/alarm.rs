@@ -30,6 +30,12 @@ impl Alarm {
         self.rule == rule.as_str()
     }
 
+    /// When it last happened.
+    #[must_use]
+    pub fn latest_ms(&self) -> u64 {
+        self.time_ms.max(self.repeated_ms)
+    }
+
     /// Its day in UTC, counted since 1970.
     #[must_use]
     pub fn day(&self) -> u64 {

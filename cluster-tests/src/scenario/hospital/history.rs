@@ -107,6 +107,7 @@ pub(super) async fn live(mut gateway: SimulatedGateway, devices: Vec<Device>, mu
         let active = devices.iter().filter(|device| device.is_active(now_ms));
         let activity = active.flat_map(|device| {
             device.services().map(|service| Activity {
+                kinds: Vec::new(),
                 conversation: device.conversation(service),
                 age_ms: generator_for((&device.id, service.name)).u64(..2_000),
                 answers: Some(v1::AnswerAges {

@@ -28,6 +28,7 @@ async fn an_edge_reports_only_about_what_it_serves_or_served() {
     log_traffic(&mut other, &["mon-1"], then_ms, 100);
     other.log(then_ms, "mon-1", name("FORGED"));
     let activity = v1::Activity {
+        kinds: Vec::new(),
         answers: None,
         conversation: conversation("mon-1", "lab"),
         age_ms: 0,

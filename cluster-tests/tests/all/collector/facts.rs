@@ -156,6 +156,7 @@ async fn one_hardware_number_is_no_merge_and_a_refusal_ends_with_the_next_flow()
     );
     assert!(site.device("mon-1").await.last_refusal.is_some());
     let activity = v1::Activity {
+        kinds: Vec::new(),
         answers: None,
         conversation: conversation("mon-1", "lab"),
         age_ms: 0,

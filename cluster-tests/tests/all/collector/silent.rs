@@ -81,6 +81,7 @@ async fn only_a_device_that_breaks_its_habit_without_a_known_cause_is_silent() {
 
     site.crash().await;
     let activity = v1::Activity {
+        kinds: Vec::new(),
         answers: None,
         conversation: conversation("stopped", "lab"),
         age_ms: 0,

@@ -1,7 +1,7 @@
 //! Audit mode and alarms.
 
 use collector_api::fact::{HL7_APPLICATION, HL7_FACILITY, MAC};
-use collector_api::v1::{Audited, Fact, FactsSeen, Refused};
+use collector_api::v1::{Activity, Audited, Fact, FactsSeen, KindAge, Refused};
 
 use super::*;
 
@@ -49,6 +49,31 @@ impl Site {
             ..ConversationSeen::default()
         };
         self.send(device_id, Content::Conversation(seen))
+    }
+
+    /// Releases pump-1, between two pauses of a second.
+    fn release(&mut self) {
+        let devices = Arc::make_mut(&mut self.view.devices);
+        devices.get_mut("pump-1").unwrap().ordered_ms = self.now_ms + 1_000;
+        self.now_ms += 2_000;
+    }
+
+    /// Reports when pump-1 has last used a kind. Returns the number of all alarms so far.
+    fn use_kind(&mut self, kind: &str, age_ms: u64) -> usize {
+        let activity = Activity {
+            conversation: Some(conversation()),
+            kinds: vec![KindAge {
+                kind: kind.to_owned(),
+                age_ms,
+            }],
+            ..Activity::default()
+        };
+        let request = ReportRequest {
+            activity: vec![activity],
+            ..ReportRequest::default()
+        };
+        self.send_report("edge-1", request);
+        self.events(EventKind::Alarm).len()
     }
 
     fn send_fact(&mut self, device_id: &str, name: &str, value: &str) -> Vec<String> {
@@ -261,4 +286,49 @@ fn a_device_that_was_enrolled_again_has_a_new_identity_and_a_new_first_week() {
     assert_eq!(site.send_fact("pump-1", MAC, "02:00:00:00:00:03").len(), 1);
     site.now_ms += 7 * DAY_MS;
     assert_eq!(site.send_kind("pump-1", "QBP^Q22", "").len(), 1);
+}
+
+#[test]
+fn a_query_that_recurs_is_noted_and_after_an_order_is_another_alarm() {
+    let mut site = Site::new();
+    site.send_kind("pump-1", "ORU^R01", "");
+    site.now_ms += 8 * DAY_MS;
+    site.send_kind("pump-1", "QRY^A19", "");
+
+    site.now_ms += 1_000;
+    assert_eq!(site.use_kind("QRY^A19", 0), 1);
+    assert_eq!(site.pump().alarms[0].repeated_ms, site.now_ms);
+
+    site.release();
+    assert_eq!(site.use_kind("ORU^R01", 0), 1);
+    assert_eq!(site.use_kind("QRY^A19", 2_000), 1);
+    assert_eq!(site.use_kind("QRY^A19", 0), 2);
+    site.now_ms += 1_000;
+    assert_eq!(site.use_kind("QRY^A19", 0), 2);
+}
+
+#[test]
+fn a_refused_message_and_a_foreign_address_are_alarms_again_after_an_order() {
+    let mut site = Site::new();
+    for _ in 0..2 {
+        assert_eq!(site.send_fact("pump-1", MAC, "02:00:00:00:00:01"), NONE);
+        assert_eq!(site.send_fact("pump-1", MAC, "02:00:00:00:00:02").len(), 1);
+        assert_eq!(site.send("pump-1", refused("malformed")).len(), 1);
+        assert_eq!(site.send("pump-1", refused("malformed")), NONE);
+        site.release();
+    }
+}
+
+#[test]
+fn volume_recurs_only_if_the_traffic_after_the_order_is_unusual_by_itself() {
+    let mut site = Site::new();
+    site.now_ms = START_MS + 10 * DAY_MS;
+    let usual = (0..10).map(|day| counted(day + 1, START_MS + day * DAY_MS, 100));
+    site.alarms_of(&usual.collect::<Vec<_>>());
+    assert_eq!(site.alarms_of(&[counted(11, site.now_ms, 900)]).len(), 1);
+
+    site.release();
+    assert_eq!(site.alarms_of(&[counted(12, site.now_ms, 150)]), NONE);
+    let alarm = "low: pump-1 had 300 connections with lab in one hour; its usual highest is 100";
+    assert_eq!(site.alarms_of(&[counted(13, site.now_ms, 150)]), [alarm]);
 }

@@ -86,14 +86,21 @@ impl Site {
     }
 
     fn report_bytes(&mut self, gateway: &str, sent: Vec<Vec<u8>>) -> Tally {
+        let request = ReportRequest {
+            records: sent,
+            ..ReportRequest::default()
+        };
+        self.send_report(gateway, request)
+    }
+
+    fn send_report(&mut self, gateway: &str, request: ReportRequest) -> Tally {
         let report = Report {
             gateway: gateway.parse().unwrap(),
             request: ReportRequest {
                 now_ms: self.now_ms.saturating_add_signed(self.offset_ms),
-                records: sent,
                 log_id: 7,
                 acknowledged: self.acknowledged,
-                ..ReportRequest::default()
+                ..request
             },
             received_ms: self.now_ms,
             declarations: self.declarations.clone(),

@@ -10,7 +10,7 @@ use serde::Serialize;
 pub type Counts = [u64; 3];
 
 /// The traffic of one conversation, by hour and by UTC day since 1970.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Series {
     pub hours: BTreeMap<u64, Counts>,
     /// Only days with traffic.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 
-use collector_api::v1::{Event, Firewall, HostConnection, HostTraffic};
+use collector_api::v1::{Alarm, Event, Firewall, HostConnection, HostTraffic};
 use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use firmware::{Basis, ImageView};
 use inventory::Field;
@@ -330,6 +330,24 @@ fn the_watch_needs_time_and_reports_and_fails_on_an_alarm_or_a_further_contact()
     };
     scene.sources().alarms = Ok(HashMap::from([("pump".to_owned(), vec![alarm])]));
     scene.expect(Check::Watch, State::Failed, "unusual volume");
+}
+
+#[test]
+fn the_watch_fails_if_an_earlier_alarm_recurs_after_the_return() {
+    for (repeated_ms, state) in [(ORDERED_MS, State::Passed), (NOW_MS, State::Failed)] {
+        let mut scene = Scene::isolated();
+        scene.order(ContainLevel::Observe, RETURNED_MS);
+
+        let mut rows = scene.sources().snapshot.rows.iter_mut();
+        let pump = rows.find(|row| row.id == "pump").unwrap();
+        pump.observed.as_mut().unwrap().alarms.push(Alarm {
+            time_ms: OPENED_MS,
+            repeated_ms,
+            ..Alarm::default()
+        });
+
+        scene.expect(Check::Watch, state, "alarm");
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use collector_api::alert::AlertKind;
 use common::networks::parse_network;
 use common::time::rounded;
+use inventory::Row;
 use inventory::addresses::possible_hosts;
 
 use super::contain::returned_by_other;
@@ -110,8 +111,19 @@ pub(super) fn alarm(
         let number = found.number;
         all.push((time_ms, format!("{what}, the indicator of F-{number}")));
     }
-    Ok(all
-        .into_iter()
-        .filter(|(time_ms, _)| *time_ms > since_ms && *time_ms < end_ms)
-        .min())
+
+    let is_watched = |(time_ms, _): &(u64, String)| *time_ms > since_ms && *time_ms < end_ms;
+    let first = all.into_iter().filter(is_watched).min();
+    Ok(first.or_else(|| repetitions(row).filter(is_watched).min()))
+}
+
+/// The return of a drill is no order, so an alarm that recurs after it has no event of its own.
+fn repetitions(row: &Row) -> impl Iterator<Item = (u64, String)> {
+    let alarms = row.observed.iter().flat_map(|seen| &seen.alarms);
+    alarms.map(|it| {
+        (
+            it.repeated_ms,
+            format!("an alarm recurred: {}", it.sentence),
+        )
+    })
 }

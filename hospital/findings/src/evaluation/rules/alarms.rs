@@ -2,6 +2,7 @@
 //! acceptance hides none of a later day.
 
 use collector_api::alarm::AlarmRule;
+use collector_api::v1::Alarm;
 use common::time::{DAY_MS, date};
 
 use super::evidence::{detection, observed};
@@ -19,24 +20,35 @@ pub(super) fn detect<'a>(input: &Input<'a>, rule: AlarmRule) -> Vec<Detection<'a
             }
             let severity = Severity::named(&alarm.severity);
             let day = date(alarm.time_ms);
-            let (title, suffix, remedy) = match rule {
-                // A finding of their own, which an acceptance of other messages does not hide.
+            let (title, remedy) = match rule {
                 AlarmRule::UnexpectedMessage if severity == Severity::High => {
-                    ("unexpected queries", "/query", MESSAGE_REMEDY)
+                    ("unexpected queries", MESSAGE_REMEDY)
                 }
-                AlarmRule::UnexpectedMessage => ("unexpected messages", "", MESSAGE_REMEDY),
-                AlarmRule::ChangedIdentity => ("a changed identity", "", IDENTITY_REMEDY),
-                AlarmRule::UnusualVolume => ("unusual volume", "", VOLUME_REMEDY),
+                AlarmRule::UnexpectedMessage => ("unexpected messages", MESSAGE_REMEDY),
+                AlarmRule::ChangedIdentity => ("a changed identity", IDENTITY_REMEDY),
+                AlarmRule::UnusualVolume => ("unusual volume", VOLUME_REMEDY),
             };
             let title = format!("{title} on {day}");
             detections.push(Detection {
-                subject: format!("{day}{suffix}"),
+                subject: alarm_subject(alarm),
                 since_ms: alarm.time_ms,
                 ..detection(row, severity, (&title, remedy), alarm.sentence.clone())
             });
         }
     }
     detections
+}
+
+/// The subject of an alarm's finding. Queries have their own, which an acceptance of other messages
+/// does not hide.
+#[must_use]
+pub fn alarm_subject(alarm: &Alarm) -> String {
+    let day = date(alarm.time_ms);
+    let is_high = Severity::named(&alarm.severity) == Severity::High;
+    if is_high && alarm.is(AlarmRule::UnexpectedMessage) {
+        return format!("{day}/query");
+    }
+    day
 }
 
 const MESSAGE_REMEDY: &str = "Ask whether the device's settings or software were changed; `ward \
