@@ -25,6 +25,12 @@ impl Site {
     }
 
     fn import(&mut self, content: &str) -> v1::Host {
+        let (host, warnings) = self.import_with_warnings(content);
+        assert_eq!(warnings, [""; 0]);
+        host
+    }
+
+    fn import_with_warnings(&mut self, content: &str) -> (v1::Host, Vec<String>) {
         let request = ImportSightingsRequest {
             content: content.into(),
             ..Default::default()
@@ -33,11 +39,11 @@ impl Site {
         let import = Import::read(&request, &Known::default(), now_ms).unwrap();
         let mut changes = Changes::to(&self.observations);
         let (response, _) = import.apply(&self.observations, &Default::default(), &mut changes);
-        assert_eq!(response.warnings, [""; 0]);
         self.observations.apply(changes);
         let view = ClusterView::default();
         let vendors = Vendors::default();
-        super::list::list(&self.observations, &view, &vendors, now_ms).remove(0)
+        let host = super::list::list(&self.observations, &view, &vendors, now_ms).remove(0);
+        (host, response.warnings)
     }
 
     /// Imports a file, and returns the open ports and the alerts.
@@ -74,6 +80,27 @@ fn a_port_is_closed_only_by_a_later_scan_of_it_and_an_older_one_does_not_open_it
     assert_eq!(site.results(&scan(3, "", "21-23", &[], None)), ["tcp/104"]);
     assert_eq!(site.results(&first), ["tcp/104"]);
     assert_eq!(site.results(&scan(4, "", "23", &[23], None)), both);
+}
+
+#[test]
+fn a_scan_ends_nothing_unless_a_port_of_the_host_has_answered() {
+    let filtered =
+        |open: &[u16]| scan(2, "--script vuln", "1-1000", open, None).replace("closed", "filtered");
+    let mut site = Site::new();
+    site.import(&scan(
+        1,
+        "--script vuln",
+        "445",
+        &[445],
+        Some("State: VULNERABLE"),
+    ));
+
+    let (host, warnings) = site.import_with_warnings(&filtered(&[]));
+    assert_eq!(host.open_ports, ["tcp/445"]);
+    assert_eq!((host.alerts.len(), host.scanned_ms), (1, DAY_MS));
+    assert!(warnings.concat().contains("resolves nothing"));
+
+    assert_eq!(site.results(&filtered(&[104])), ["tcp/104"]);
 }
 
 #[test]

@@ -21,13 +21,15 @@ struct Host {
     time: String,
     /// With `-Pn` every address is "up", whether or not anything is there.
     has_answered: bool,
+    /// Whether a port was open or closed. ARP and ping may pass a firewall that stops all probes.
+    has_port_answered: bool,
     address: Option<IpAddr>,
     mac: Option<String>,
     hostname: Option<String>,
     /// The `<port>` that is being read.
     port: Option<(Transport, u16)>,
     has_port_state: bool,
-    /// Before 7.92, nmap writes a host that has timed out as one without the state of any port.
+    /// False after a ping scan, and before nmap 7.92 for a host that has timed out.
     has_port_results: bool,
     open_ports: Vec<Port>,
     alerts: Vec<Alert>,
@@ -197,7 +199,7 @@ impl Host {
             b"state" => self.read_port_state(&text("state")),
             b"extraports" => {
                 self.has_port_results = true;
-                self.has_answered |= text("state") == "closed";
+                self.has_port_answered |= text("state") == "closed";
                 self.scan.has_unanswered_udp |= text("state") == "open|filtered";
             }
             b"service" if text("method") == "probed" => {
@@ -214,7 +216,7 @@ impl Host {
             "open" => self.add_open_port(),
             "open|filtered" => self.scan.has_unanswered_udp = true,
             "closed" | "filtered" | "closed|filtered" => {
-                self.has_answered |= state == "closed";
+                self.has_port_answered |= state == "closed";
                 if let Some((Transport::Udp, number)) = self.port
                     && self.scan.closed_udp.len() < SCAN_RANGES_MAX
                 {
@@ -229,7 +231,7 @@ impl Host {
     }
 
     fn add_open_port(&mut self) {
-        self.has_answered = true;
+        self.has_port_answered = true;
         match self.port {
             Some(_) if self.open_ports.len() == HOST_PORTS_MAX => self.is_incomplete = true,
             Some((transport, number)) => self.open_ports.push(Port {
@@ -282,7 +284,7 @@ impl Host {
     }
 
     fn into_row(mut self, run: &Run, sink: &mut Sink<'_>) -> Row {
-        if !self.has_answered {
+        if !self.has_answered && !self.has_port_answered {
             return Err(Omission::Skipped("the host did not answer"));
         }
         let address = self
@@ -299,7 +301,10 @@ impl Host {
                 format!("only the first {HOST_PORTS_MAX} open ports of a host are stored");
             sink.summary.account.warn(warning);
         }
-        self.is_incomplete |= !self.has_port_results && !run.options.ports.is_empty();
+        if self.has_port_results && !self.has_port_answered {
+            sink.summary.account.warn(NOT_REACHED.to_owned());
+        }
+        self.is_incomplete |= !self.has_port_answered;
         if run.has_script_timeout {
             Arc::make_mut(&mut self.scan.options).scripts.clear();
         }
@@ -331,6 +336,9 @@ fn is_hostname(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
     (1..=253).contains(&name.len()) && name.bytes().all(is_allowed)
 }
+
+const NOT_REACHED: &str = "on some hosts no port has answered, so the scan resolves nothing for \
+    them: scan from where the firewall permits it, and include a port that they use";
 
 const RUN_START: &str = "<nmaprun";
 const RUN_END: &str = "</nmaprun>";

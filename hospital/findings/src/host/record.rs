@@ -80,6 +80,10 @@ impl Host {
         if sighting.is_only_target {
             return target;
         }
+        let mut watched = Watched::default();
+        if !sighting.is_failed_scan() {
+            watched.add(sighting.source, (time_ms, time_ms));
+        }
         let peers = Vec::from_iter(sighting.peer.map(peer));
         let ports = sighting.open_ports.into_iter().map(|port| Port {
             open_ms: time_ms,
@@ -102,7 +106,7 @@ impl Host {
             open_ports: ports.collect(),
             alerts: alerts.collect(),
             logged_ms: sighting.is_logged.then_some((time_ms, time_ms)),
-            watched: Watched([(sighting.source, (time_ms, time_ms))].into()),
+            watched,
             ..target
         }
     }

@@ -93,4 +93,9 @@ impl Sighting {
             scan: None,
         }
     }
+
+    /// Whether a scan has found the host, but has learned nothing of its ports.
+    pub(super) fn is_failed_scan(&self) -> bool {
+        self.source == Source::Nmap && self.scan.is_none() && self.open_ports.is_empty()
+    }
 }

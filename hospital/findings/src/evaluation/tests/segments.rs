@@ -8,7 +8,7 @@ use inventory::{Field, Row, Source as Origin, State, Stored};
 use segments::{Plan, Segment, SegmentEntry};
 
 use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved, device, direct};
-use crate::host::{Host, Sighting, Source, StoredHost, Transport};
+use crate::host::{Host, Scan, Sighting, Source, StoredHost, Transport};
 
 /// pump-1 at 10.20.0.7 in `icu`, which was scanned just now.
 struct Ward {
@@ -37,8 +37,15 @@ impl Ward {
             host: Host::default(),
             isolated_ms: None,
         };
-        ward.see(Sighting::new(Source::Nmap, ADDRESS, ward.site.now_ms()));
+        ward.scan();
         ward
+    }
+
+    fn scan(&mut self) {
+        self.see(Sighting {
+            scan: Some(Scan::default()),
+            ..Sighting::new(Source::Nmap, ADDRESS, self.site.now_ms())
+        });
     }
 
     fn see(&mut self, sighting: Sighting) {
@@ -194,6 +201,8 @@ fn an_unused_entry_an_old_scan_and_a_port_without_an_entry_are_findings() {
     ward.segment.scan_every_ms = 30 * DAY_MS;
     ward.assert_history("the last scan of icu is of");
     ward.see(Sighting::new(Source::Nmap, ADDRESS, ward.site.now_ms()));
+    assert_eq!(ward.history(), "");
+    ward.scan();
     assert_resolved(&ward.history(), "is recent enough");
 
     let port = v1::ScannedPort {
