@@ -3,6 +3,7 @@
 
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use ipnet::IpNet;
@@ -110,20 +111,34 @@ impl Indicators {
         })
     }
 
-    /// The active addresses and networks that contain an address.
-    pub fn containing(&self, address: IpAddr, now_ms: u64) -> impl Iterator<Item = Observable> {
+    /// The addresses and networks that contain an address with which a host had contact during
+    /// `contact_ms`: those that are active now, and those that were then.
+    pub fn containing(
+        &self,
+        address: IpAddr,
+        contact_ms: RangeInclusive<u64>,
+        now_ms: u64,
+    ) -> impl Iterator<Item = Observable> {
+        self.networks_of(address).filter(move |value| {
+            let mut listings = self.by_value.get(value).into_iter().flatten();
+            listings.any(|listing| listing.applies_to(&contact_ms, now_ms))
+        })
+    }
+
+    /// The networks of an address, with each length of prefix that is in use.
+    fn networks_of(&self, address: IpAddr) -> impl Iterator<Item = Observable> {
         let address = address.to_canonical();
         let lengths = self.prefix_lengths.iter();
         let lengths = lengths.filter(move |(is_ipv4, _)| *is_ipv4 == address.is_ipv4());
         let networks = lengths.filter_map(move |(_, length)| IpNet::new(address, *length).ok());
-        let values = networks.map(|network| Observable::Network(network.trunc()));
-        values.filter(move |value| self.is_active(value, now_ms))
+        networks.map(|network| Observable::Network(network.trunc()))
     }
 
     /// The active ones that have any address in common with a network.
     #[must_use]
     pub fn overlapping(&self, network: IpNet, now_ms: u64) -> BTreeSet<Observable> {
-        let mut found: BTreeSet<_> = self.containing(network.network(), now_ms).collect();
+        let outer = self.networks_of(network.network());
+        let mut found: BTreeSet<_> = outer.filter(|it| self.is_active(it, now_ms)).collect();
         if !is_single(&network) {
             let inner = self.by_value.keys().filter(
                 |value| matches!(value, Observable::Network(listed) if network.contains(listed)),
@@ -151,5 +166,11 @@ impl Listing {
         } else {
             IndicatorState::Active
         }
+    }
+
+    fn applies_to(&self, contact_ms: &RangeInclusive<u64>, now_ms: u64) -> bool {
+        let is_active_at = |time_ms| self.state(time_ms) == IndicatorState::Active;
+        let earliest_ms = self.indicator.valid_from_ms.max(*contact_ms.start());
+        is_active_at(now_ms) || (contact_ms.contains(&earliest_ms) && is_active_at(earliest_ms))
     }
 }

@@ -38,7 +38,7 @@ pub enum IndicatorState {
     Active,
     NotYetValid,
     Expired,
-    /// MISP's `to_ids` is off.
+    /// MISP's `to_ids` is off, or STIX calls it `benign`.
     NotForDetection,
     /// Also a deleted attribute, and a value that a later version of its indicator lacks.
     Revoked,

@@ -180,3 +180,42 @@ fn misp_events_are_read_in_every_wrapping() {
         assert_eq!(listed(&[file]), expected);
     }
 }
+
+#[test]
+fn a_revocation_after_the_end_is_an_expiry() {
+    for (end, state) in [("2024-01-31", "expired"), ("2024-02-02", "revoked")] {
+        let mut indicator = changed("revoked", json!(true));
+        indicator["valid_until"] = json!(end);
+        assert_eq!(listed(&[indicator]), [format!("address 192.0.2.1 {state}")]);
+    }
+}
+
+#[test]
+fn benign_indicators_and_bare_observables_are_counted_and_not_matched() {
+    for field in ["indicator_types", "labels"] {
+        let bundle = json!({"objects": [
+            changed(field, json!(["benign"])),
+            {"type": "ipv4-addr", "value": "192.0.2.1"},
+            {"type": "ipv4-addr", "value": "192.0.2.2"},
+        ]});
+        let expected = [
+            "address 192.0.2.1 not_for_detection",
+            "observable without an indicator 192.0.2.2 not_usable",
+        ];
+        assert_eq!(listed(&[bundle]), expected);
+    }
+}
+
+#[test]
+fn an_expired_indicator_applies_to_the_contacts_of_its_time() {
+    let mut indicator = changed("valid_from", json!("2024-02-10"));
+    indicator["valid_until"] = json!("2024-02-20");
+    let indicators = feed(&[indicator]);
+    let february = |day: u64| NOW_MS - (30 - day) * 86_400_000;
+
+    for (first, last, expected) in [(1, 9, 0), (15, 15, 1), (1, 25, 1), (21, 25, 0)] {
+        let contact_ms = february(first)..=february(last);
+        let found = indicators.containing([192, 0, 2, 1].into(), contact_ms, NOW_MS);
+        assert_eq!(found.count(), expected, "{first} to {last}");
+    }
+}

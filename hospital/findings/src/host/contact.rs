@@ -50,7 +50,9 @@ impl Contact {
         let refused = refused.map(|it| (Direction::Refused, own, it));
         let mut found = Vec::new();
         for (direction, address, peer) in outbound.chain(inbound).chain(refused) {
-            found.extend(indicators.containing(address, now_ms).map(|value| Self {
+            let contact_ms = peer.first_seen_ms..=peer.last_seen_ms;
+            let listed = indicators.containing(address, contact_ms, now_ms);
+            found.extend(listed.map(|value| Self {
                 indicator: value.to_string(),
                 address: address.to_canonical(),
                 direction,

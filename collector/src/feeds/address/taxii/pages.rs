@@ -3,6 +3,7 @@
 
 use std::collections::HashSet;
 
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 use url::Url;
 
@@ -39,6 +40,7 @@ pub(crate) struct Objects {
 struct Page {
     /// In JSON, with commas between them.
     objects: String,
+    count: usize,
     more: bool,
     next: String,
 }
@@ -97,10 +99,14 @@ impl Page {
             None if is_empty => Vec::new(),
             None => return None,
         };
-        let next = json["next"].as_str().unwrap_or_default().to_owned();
+        let next = match json["next"].as_u64() {
+            Some(offset) => offset.to_string(),
+            None => json["next"].as_str().unwrap_or_default().to_owned(),
+        };
         let more = json["more"].as_bool().unwrap_or(!next.is_empty());
         Some(Self {
             objects: objects.join(","),
+            count: objects.len(),
             more,
             next,
         })
@@ -144,7 +150,7 @@ async fn pages(
         }
         next = page.next;
         if next.is_empty() {
-            after.clone_from(added_after);
+            after = continuation(&after, added_after, page.count)?;
         }
         // medallion sends one `next` with all pages of a query, so that alone is no repetition.
         if !seen.insert((sha256(next.as_bytes()), after.clone(), digest)) {
@@ -157,6 +163,37 @@ async fn pages(
         }
     }
     Err(endless(&format!("{TAXII_PAGES_MAX} pages")))
+}
+
+/// The `added_after` of the page that follows one without `next`. That one was requested with
+/// `after`, and has `count` objects up to the date `added_last`.
+///
+/// More objects may have that date, so the pages overlap by it. Pages of one object cannot.
+fn continuation(after: &str, added_last: &str, count: usize) -> Result<String, FetchError> {
+    let Some(earlier) = just_before(added_last).filter(|_| count > 1) else {
+        return Ok(added_last.to_owned());
+    };
+
+    if earlier == after {
+        return Err(FetchError::new(
+            "objects of one date fill a whole page, and the server sends no `next`, so some \
+             cannot be read; append a higher ?limit=NUMBER, or tell its operator",
+        ));
+    }
+    Ok(earlier)
+}
+
+/// In milliseconds, unless the date shows that the server counts microseconds.
+fn just_before(date: &str) -> Option<String> {
+    let time: Timestamp = date.parse().ok()?;
+    let (step, digits) = if time.subsec_microsecond() % 1_000 == 0 {
+        (SignedDuration::from_millis(1), 3_usize)
+    } else {
+        (SignedDuration::from_micros(1), 6)
+    };
+
+    let earlier = time.checked_sub(step).ok()?;
+    Some(format!("{earlier:.digits$}"))
 }
 
 /// The operator's filters and `limit` stay.
@@ -206,6 +243,17 @@ mod tests {
             let start = stored.start(now_ms);
             assert_eq!(start.files, files);
             assert_eq!(start.added_after.is_empty(), files == 0);
+        }
+    }
+
+    #[test]
+    fn pages_without_next_overlap_by_their_last_date_and_fail_if_it_fills_one() {
+        for (last, expected) in [
+            ("2024-01-02T00:00:00Z", "2024-01-01T23:59:59.999Z"),
+            ("2024-01-02T00:00:00.000120Z", "2024-01-02T00:00:00.000119Z"),
+        ] {
+            assert_eq!(continuation("", last, 10).ok().as_deref(), Some(expected));
+            assert!(continuation(expected, last, 10).is_err());
         }
     }
 
