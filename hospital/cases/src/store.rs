@@ -123,7 +123,7 @@ pub(crate) async fn record_lapses(
 pub async fn record(
     client: &Client,
     id: &str,
-    decide: impl Fn(&Case) -> Result<CaseEntry, Error>,
+    mut decide: impl FnMut(&Case) -> Result<CaseEntry, Error>,
 ) -> Result<Case, Error> {
     let mut rest = None;
     let mut conflicts = Conflicts::new();

@@ -42,7 +42,7 @@ export function openCase({ number, title }) {
  * Records one of the changes of `cases::change`.
  * @param {string} id
  * @param {{title: string, about?: string, field?: string, change: object}} form
- * @param {() => Promise<void>} done
+ * @param {(answer: {warnings: string[]}) => Promise<void>} done
  */
 export function record(id, { title, about, field, change: fixed }, done) {
   const change = (/** @type {FormData} */ values) => ({

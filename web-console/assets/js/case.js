@@ -47,11 +47,15 @@ export function casePage(id, refresh) {
   }
   // The dialog does not wait for the checks, which take long without the collector.
   const done = async () => void Promise.all([refresh(), readTimeline()]);
+  const saved = (/** @type {{warnings: string[]}} */ answer) => {
+    result.append(...warnings(answer.warnings.filter((it) => !shown?.warnings.includes(it))));
+    return done();
+  };
   const change = (/** @type {string} */ action, /** @type {string} */ field) => {
     return (/** @type {string} */ step) => {
       const about = shown?.steps.find((it) => it.id === step)?.text;
       const title = `${action === "done" ? "Answer" : "Skip"} ${step}`;
-      record(id, { title, about, field, change: { action, step } }, done);
+      record(id, { title, about, field, change: { action, step } }, saved);
     };
   };
   onAction(element, {
@@ -60,7 +64,7 @@ export function casePage(id, refresh) {
     skip: change("skip", "reason"),
     note: () => record(id, { title: "Note", field: "text", change: { action: "note" } }, done),
     take: (role) =>
-      record(id, { title: `Take the role ${role}`, change: { action: "take", role } }, done),
+      record(id, { title: `Take the role ${role}`, change: { action: "take", role } }, saved),
     contain: () => containCase(id, (notes) => (result.replaceChildren(...notes), done())),
   });
   const show = (/** @type {CaseData} */ data, isLive = true) => {

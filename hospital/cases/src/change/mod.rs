@@ -3,6 +3,7 @@
 mod additions;
 mod ending;
 mod opening;
+mod replacement;
 mod request;
 
 use common::error::Error;
@@ -20,7 +21,8 @@ use crate::checks::store_lapses;
 use crate::step::Check;
 use crate::{plan, store};
 
-/// Records a change, and returns the case with it. Its warnings name hosts that were not added.
+/// Records a change, and returns the case with it. Its warnings name what it has replaced, and
+/// hosts that were not added.
 ///
 /// # Errors
 ///
@@ -46,8 +48,17 @@ pub async fn apply(client: &Client, id: &str, change: &Change) -> Result<Case, E
     {
         context.team = plan.value.roles;
     }
-    let recorded = store::record(client, id, |case| change.entry(case, &context));
+
+    let author = client.id().id().to_owned();
+    let mut replaced = None;
+    let recorded = store::record(client, id, |case| {
+        let entry = change.entry(case, &context)?;
+        replaced = replacement::check(case, &entry, &author)?;
+        Ok(entry)
+    });
     let mut case = Box::pin(recorded).await?;
+
+    case.warnings.extend(replaced);
     case.warnings.extend(context.additions.warnings);
     Ok(case)
 }

@@ -3,6 +3,7 @@
 mod check;
 mod file;
 mod period;
+mod revision;
 
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use kms_client::Client;
 use kms_client::documents::IncidentPlan;
 
 pub use self::period::end_ms;
+pub use self::revision::{Origin, to_toml};
 
 /// The role that every plan has.
 pub const LEAD: &str = "lead";
@@ -36,11 +38,6 @@ pub fn parse(toml: &str) -> Result<IncidentPlan, Error> {
     Ok(plan)
 }
 
-/// The TOML that [`parse`] reads as the same plan.
-pub fn to_toml(plan: &IncidentPlan) -> Result<String, Error> {
-    file::write(plan)
-}
-
 /// `None` if none is stored.
 pub async fn load(client: &Client) -> Result<Option<Stored<IncidentPlan>>, Error> {
     let document = client.document(DocumentKind::Plan, NAME).await?;
@@ -48,13 +45,28 @@ pub async fn load(client: &Client) -> Result<Option<Stored<IncidentPlan>>, Error
 }
 
 /// Checks a plan, and replaces the stored one. Cases that exist retain their steps and deadlines.
-pub async fn store(client: &Client, plan: &IncidentPlan) -> Result<(), Error> {
+/// Returns a warning of several lines if it was not made from the stored one.
+///
+/// # Errors
+///
+/// `CONFLICT` if that would undo another person's changes.
+pub async fn store(
+    client: &Client,
+    plan: &IncidentPlan,
+    origin: Origin,
+) -> Result<Option<String>, Error> {
     check::plan(plan, LEAD)?;
+
     let former = client.document(DocumentKind::Plan, NAME).await?;
+    let warning = match former.as_ref().map(Stored::<IncidentPlan>::parse) {
+        Some(Ok(stored)) => origin.check(&stored, plan, client.id().id())?,
+        // A damaged plan must stay replaceable.
+        Some(Err(_)) | None => None,
+    };
+
     let revision = former.map_or(0, |it| it.revision);
-    put(client, DocumentKind::Plan, NAME, plan, revision)
-        .await
-        .map(drop)
+    put(client, DocumentKind::Plan, NAME, plan, revision).await?;
+    Ok(warning)
 }
 
 /// The plan of a new case: the stored one, or else the example without its people.
@@ -99,7 +111,7 @@ mod tests {
         assert_eq!(plan, example());
         assert_eq!(example_note(&plan), None);
         plan.steps[0].text = "\"a\" \\ <b>\n\u{1b}[2J ü".to_owned();
-        assert_eq!(parse(&to_toml(&plan).unwrap()).unwrap(), plan);
+        assert_eq!(parse(&file::write(&plan).unwrap()).unwrap(), plan);
     }
 
     #[test]

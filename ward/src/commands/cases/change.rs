@@ -193,11 +193,16 @@ pub(super) async fn open(global: &GlobalOptions, arguments: OpenArguments) -> Re
 pub(super) async fn run(global: &GlobalOptions, verb: ChangeVerb) -> Result<(), Failure> {
     let (id, changes) = changes(verb)?;
     let client = client(global)?;
-    let mut latest = None;
+    let mut latest: Option<Case> = None;
     let mut lines = Vec::new();
     for change in &changes {
         match Box::pin(cases::change::apply(&client, &id, change)).await {
-            Ok(case) => {
+            Ok(mut case) => {
+                for warning in latest.take().into_iter().flat_map(|former| former.warnings) {
+                    if !case.warnings.contains(&warning) {
+                        case.warnings.push(warning);
+                    }
+                }
                 lines.push(format!("{}: {}", label(&case), outcome(&case, change)));
                 latest = Some(case);
             }
@@ -275,7 +280,6 @@ fn changes(verb: ChangeVerb) -> Result<(String, Vec<Change>), Failure> {
     })
 }
 
-/// Additions are last, so that the warnings about their hosts are printed.
 fn edits(edit: EditArguments) -> Result<Vec<Change>, Failure> {
     let mut changes = Vec::from_iter(edit.title.map(|title| Change::Rename { title }));
     changes.extend(aware_ms(&edit.scope)?.map(|time_ms| Change::Aware { time_ms }));

@@ -6,11 +6,12 @@ use cases::plan;
 use clap::Args;
 use kms_client::documents::IncidentPlan;
 use serde::Serialize;
+use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
-use crate::output::{Format, Output, print, stored};
+use crate::output::{Format, Output, print, print_note, stored};
 use crate::table_file;
 
 #[derive(Args, Debug)]
@@ -20,6 +21,9 @@ pub(crate) struct PlanArguments {
     /// Print a plan to start from.
     #[arg(long, conflicts_with = "file")]
     example: bool,
+    /// Store it even if it was not made from the plan that another person has stored.
+    #[arg(long, requires = "file")]
+    replace: bool,
 }
 
 #[derive(Serialize)]
@@ -42,7 +46,11 @@ pub(super) async fn run(global: &GlobalOptions, arguments: PlanArguments) -> Res
         let not_text = |_| Failure::new(Reason::INVALID_ARGUMENT, "save the plan as UTF-8");
         let text = String::from_utf8(table_file::read(path)?).map_err(not_text)?;
         let plan = plan::parse(&text).map_err(|error| Failure::from(error).of(path.display()))?;
-        plan::store(&client(global)?, &plan).await?;
+        let origin = plan::Origin::of_file(&text, arguments.replace);
+        if let Some(warning) = plan::store(&client(global)?, &plan, origin).await? {
+            let lines: Vec<_> = warning.lines().map(visible_value).collect();
+            print_note(format_args!("warning: {}", lines.join("\n")));
+        }
         return print(format, &Saved(plan));
     }
     let (plan, text) = if arguments.example {
@@ -52,7 +60,7 @@ pub(super) async fn run(global: &GlobalOptions, arguments: PlanArguments) -> Res
             let sentence = "no plan is stored; `ward case plan --example` prints one to start from";
             return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
         };
-        let text = plan::to_toml(&found.value)?;
+        let text = plan::to_toml(&found)?;
         (found.value, text)
     };
     match format {
