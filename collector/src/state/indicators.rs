@@ -54,6 +54,14 @@ impl Collector {
             return Err(Error::invalid(message));
         }
         let mut all: Vec<_> = catalog.indicators().all(feed, now_ms).collect();
+        if !request.values.is_empty() {
+            let values: HashSet<_> = request
+                .values
+                .iter()
+                .map(|it| Observable::named(it))
+                .collect();
+            all.retain(|(value, _)| values.contains(*value));
+        }
         all.sort_unstable_by_key(|(value, listing)| (listing.state(now_ms), *value));
         let coverage = self.evaluator.indicator_coverage();
         let register = self.evaluator.register();

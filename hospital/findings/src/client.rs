@@ -27,6 +27,39 @@ impl Findings {
         Ok(Self { collector })
     }
 
+    /// The active indicators that list any of these SHA-256 digests. A cluster without a collector
+    /// has no feeds.
+    ///
+    /// # Errors
+    ///
+    /// If the collector cannot be read, or cannot answer for all its indicators.
+    pub async fn listed_digests(
+        client: &Client,
+        digests: &[String],
+    ) -> Result<Vec<v1::Indicator>, Error> {
+        if digests.is_empty() {
+            return Ok(Vec::new());
+        }
+        let Some(endpoint) = client.collector_endpoint().await? else {
+            return Ok(Vec::new());
+        };
+
+        let collector = inventory::collector_client(client, &endpoint)?;
+        let request = v1::ListIndicatorsRequest {
+            values: digests.to_vec(),
+            ..v1::ListIndicatorsRequest::default()
+        };
+        let mut listed = collector.list_indicators(request).await?;
+
+        // A collector before 0.4.0 answers with as many of all indicators as fit.
+        listed.indicators.retain(|it| digests.contains(&it.value));
+        if listed.indicators.is_empty() && listed.left_out > 0 {
+            let message = "the collector is too old to search so many indicators; upgrade it";
+            return Err(Error::new(Reason::Unavailable, message));
+        }
+        Ok(listed.indicators)
+    }
+
     /// One finding with all its devices, after every earlier write.
     ///
     /// # Errors

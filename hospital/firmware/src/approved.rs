@@ -169,7 +169,7 @@ impl Approved {
     ///
     /// # Errors
     ///
-    /// `VERIFY_FAILED` if none has.
+    /// `VERIFY_FAILED` if none has, or if a signed list has the file under another name.
     pub fn signed(
         &self,
         file: &ImageFile,
@@ -181,6 +181,10 @@ impl Approved {
         if signers.is_empty() {
             return Err(signature.unverified());
         }
+        if let Some(list) = signature.list() {
+            list.require_name(file)?;
+        }
+
         let images = signers.into_iter().map(|position| FirmwareImage {
             vendor: self.keys[position].0.stored.value.vendor.clone(),
             key_sha256: keys[position].sha256(),
@@ -223,7 +227,7 @@ impl Approved {
         file: Option<&ImageFile>,
     ) -> Result<bool, Error> {
         let signature = Signature::parse(image.signature.as_bytes(), image.checksums.clone())?;
-        if file.is_none() && signature.needs_file() {
+        if file.is_none() && signature.needs_file(&image.sha256) {
             return Ok(false);
         }
         let signers = signature.verify(&image.sha256, file, self.key_of(image).as_slice())?;

@@ -2,7 +2,7 @@
 //! ignored, because keys are pinned.
 
 use common::error::Error;
-use ring::digest::{Algorithm, SHA256, SHA384};
+use ring::digest::{Algorithm, SHA256, SHA384, SHA512};
 use x509_parser::asn1_rs::{Any, FromBer};
 
 /// One signature with what it covers.
@@ -69,7 +69,7 @@ pub(super) fn is_signed_attributes(content: &[u8]) -> bool {
             .any(|window| window == MESSAGE_DIGEST)
 }
 
-/// The signers that use SHA-256 or SHA-384; at least one.
+/// The signers that use SHA-256, SHA-384 or SHA-512; at least one.
 pub(super) fn signers(der: &[u8]) -> Result<Vec<Signer>, Error> {
     let damaged = || Error::invalid("the CMS signature is truncated or damaged; download it again");
     let (content, infos) = signed_data(der).ok_or_else(damaged)?;
@@ -86,6 +86,7 @@ pub(super) fn signers(der: &[u8]) -> Result<Vec<Signer>, Error> {
         match algorithm.ok_or_else(damaged)?.content {
             ID_SHA256 => signers.push(signer(info, &SHA256).ok_or_else(damaged)?),
             ID_SHA384 => signers.push(signer(info, &SHA384).ok_or_else(damaged)?),
+            ID_SHA512 => signers.push(signer(info, &SHA512).ok_or_else(damaged)?),
             ID_SHA1 => refused = "SHA-1, which can be forged",
             _ => refused = "a hash that Ward does not verify",
         }
@@ -150,3 +151,4 @@ const MESSAGE_DIGEST: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x04";
 const ID_SHA1: &[u8] = b"\x2b\x0e\x03\x02\x1a";
 const ID_SHA256: &[u8] = b"\x60\x86\x48\x01\x65\x03\x04\x02\x01";
 const ID_SHA384: &[u8] = b"\x60\x86\x48\x01\x65\x03\x04\x02\x02";
+const ID_SHA512: &[u8] = b"\x60\x86\x48\x01\x65\x03\x04\x02\x03";

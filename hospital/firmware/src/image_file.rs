@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use common::error::Error;
 use common::reason::Reason;
-use ring::digest::{Context, SHA256};
+use ring::digest::{Algorithm, Context, SHA256};
 
 #[derive(Debug)]
 pub struct ImageFile {
@@ -39,6 +39,26 @@ impl ImageFile {
     #[must_use]
     pub fn sha256(&self) -> String {
         hex::encode(&self.digest)
+    }
+
+    /// Without its folder.
+    pub(super) fn name(&self) -> String {
+        let name = self.path.file_name().unwrap_or_default();
+        name.to_string_lossy().into_owned()
+    }
+
+    /// In lower-case hex.
+    pub(super) fn digest(&self, algorithm: &'static Algorithm) -> Result<String, Error> {
+        if *algorithm == SHA256 {
+            return Ok(self.sha256());
+        }
+
+        let mut context = Context::new(algorithm);
+        self.read(|chunk| {
+            context.update(chunk);
+            Ok(())
+        })?;
+        Ok(hex::encode(context.finish()))
     }
 
     /// Passes its bytes to `consume`, whose result may be used only after this has succeeded.

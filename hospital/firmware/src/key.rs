@@ -3,12 +3,13 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use common::error::Error;
-use ring::digest::{self, SHA256, SHA384};
+use ring::digest::{self, SHA256, SHA384, SHA512};
 use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::{FromDer, SubjectPublicKeyInfo, X509Certificate};
 
 use crate::cms::{INTEGER, elements};
+use crate::pss;
 
 pub(super) struct PublicKey {
     /// Its SubjectPublicKeyInfo in DER.
@@ -23,6 +24,7 @@ enum Kind {
     P256,
     P384,
     Rsa,
+    Ed25519,
 }
 
 impl PublicKey {
@@ -63,12 +65,13 @@ impl PublicKey {
         let kind = match (info.algorithm.algorithm.as_bytes(), curve, material.len()) {
             (EC_PUBLIC_KEY, Some(P256), 65) => Kind::P256,
             (EC_PUBLIC_KEY, Some(P384), 97) => Kind::P384,
+            (ED25519, _, 32) => Kind::Ed25519,
             // 2 048 to 8 192 bits, with the exponent and the headers of DER.
             (RSA_ENCRYPTION, _, 268..=1_040) => Kind::Rsa,
             _ => {
                 return Err(Error::invalid(
-                    "Ward verifies only ECDSA with P-256 or P-384, and RSA with 2048 to 8192 \
-                     bits; approve this vendor's images with --sha256 and --evidence",
+                    "Ward verifies only Ed25519, ECDSA with P-256 or P-384, and RSA with 2048 to \
+                     8192 bits; approve this vendor's images with --sha256 and --evidence",
                 ));
             }
         };
@@ -93,31 +96,44 @@ impl PublicKey {
             Kind::P256 => "ECDSA P-256",
             Kind::P384 => "ECDSA P-384",
             Kind::Rsa => "RSA",
+            Kind::Ed25519 => "Ed25519",
         }
     }
 
-    /// Whether it made the signature `value` of `message`, with SHA-256 or SHA-384.
-    pub(super) fn verifies(&self, hash: &digest::Algorithm, message: &[u8], value: &[u8]) -> bool {
+    /// Whether it made the signature `value` of `message` with this hash.
+    pub(super) fn verifies(
+        &self,
+        hash: &'static digest::Algorithm,
+        message: &[u8],
+        value: &[u8],
+    ) -> bool {
         let with = |algorithm: &'static dyn VerificationAlgorithm| {
             let key = UnparsedPublicKey::new(algorithm, &self.material);
             key.verify(message, value).is_ok()
         };
         let is_sha384 = *hash == SHA384;
+        let is_sha512 = *hash == SHA512;
         match self.kind {
+            // Its own hash, which CMS names too (RFC 8419).
+            Kind::Ed25519 => is_sha512 && with(&signature::ED25519),
+            Kind::P256 | Kind::P384 if is_sha512 => false,
             Kind::P256 if is_sha384 => with(&signature::ECDSA_P256_SHA384_ASN1),
             Kind::P256 => with(&signature::ECDSA_P256_SHA256_ASN1),
             Kind::P384 if is_sha384 => with(&signature::ECDSA_P384_SHA384_ASN1),
             Kind::P384 => with(&signature::ECDSA_P384_SHA256_ASN1),
-            Kind::Rsa if is_sha384 => {
-                with(&signature::RSA_PKCS1_2048_8192_SHA384)
-                    || with(&signature::RSA_PSS_2048_8192_SHA384)
-            }
-            Kind::Rsa => {
-                with(&signature::RSA_PKCS1_2048_8192_SHA256)
-                    || with(&signature::RSA_PSS_2048_8192_SHA256)
-            }
+            Kind::Rsa if pss::verifies(&self.material, hash, message, value) => true,
+            Kind::Rsa if is_sha512 => with(&signature::RSA_PKCS1_2048_8192_SHA512),
+            Kind::Rsa if is_sha384 => with(&signature::RSA_PKCS1_2048_8192_SHA384),
+            Kind::Rsa => with(&signature::RSA_PKCS1_2048_8192_SHA256),
         }
     }
+}
+
+/// Whether a file has a certificate that may issue others. Its key may sign images all the same.
+#[must_use]
+pub fn is_authority(file: &[u8]) -> bool {
+    let der = pem_contents(file).unwrap_or_else(|| file.to_vec());
+    X509Certificate::from_der(&der).is_ok_and(|(_, certificate)| certificate.is_ca())
 }
 
 /// The first block of a PEM file, whatever its label.
@@ -139,6 +155,7 @@ fn no_key() -> Error {
 }
 
 const EC_PUBLIC_KEY: &[u8] = b"\x2a\x86\x48\xce\x3d\x02\x01";
+const ED25519: &[u8] = b"\x2b\x65\x70";
 const P256: &[u8] = b"\x2a\x86\x48\xce\x3d\x03\x01\x07";
 const P384: &[u8] = b"\x2b\x81\x04\x00\x22";
 const RSA_ENCRYPTION: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01";

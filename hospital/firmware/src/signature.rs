@@ -1,14 +1,13 @@
 //! A detached signature of an image, or of a list of digests that has the image's.
 
-use std::borrow::Cow;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use common::error::Error;
 use common::reason::Reason;
-use ring::digest::{Algorithm, Context, SHA256, SHA384, digest};
+use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
 use serde_json::Value;
 
+use crate::checksums::{Checksums, encodings};
 use crate::cms::{self, Signer};
 use crate::image_file::ImageFile;
 use crate::key::{PublicKey, pem_contents};
@@ -51,7 +50,7 @@ impl Signature {
                 attributes: None,
                 value: bytes.clone(),
             };
-            vec![bare(&SHA256), bare(&SHA384)]
+            vec![bare(&SHA256), bare(&SHA384), bare(&SHA512)]
         } else {
             return Err(Error::invalid(
                 "this is no signature as `openssl cms -sign`, `openssl dgst -sign` or `cosign \
@@ -71,9 +70,17 @@ impl Signature {
     }
 
     /// Whether the file's SHA-256 is not enough to verify it.
-    pub(super) fn needs_file(&self) -> bool {
+    pub(super) fn needs_file(&self, sha256: &str) -> bool {
+        if let Some(list) = self.list() {
+            return list.needs_file(sha256);
+        }
         let has_sha256 = |signer: &Signer| signer.attributes.is_some() && *signer.hash == SHA256;
-        self.checksums.is_empty() && !self.signers.iter().all(has_sha256)
+        !self.signers.iter().all(has_sha256)
+    }
+
+    /// The list that is signed in the image's place.
+    pub(super) fn list(&self) -> Option<Checksums> {
+        (!self.checksums.is_empty()).then(|| Checksums::parse(&self.checksums))
     }
 
     /// The positions of the keys that have signed the file with this SHA-256.
@@ -87,25 +94,27 @@ impl Signature {
         file: Option<&ImageFile>,
         keys: &[&PublicKey],
     ) -> Result<Vec<usize>, Error> {
-        if !self.checksums.is_empty() && !has_digest(&self.checksums, sha256) {
-            let message = "no line of the checksums, except perhaps a comment, has the SHA-256 of \
-                           this file: the list is of other files or of another hash, or the file \
-                           is changed or truncated";
-            return Err(Error::new(Reason::VerifyFailed, message));
+        if let Some(list) = self.list() {
+            list.check(sha256, file)?;
         }
+
         let needs_content = self.signers.iter().any(|it| it.attributes.is_none());
-        let content = needs_content.then(|| self.content(file)).transpose()?;
-        if content.as_deref().is_some_and(cms::is_signed_attributes) {
+        let contents = if needs_content {
+            self.contents(file)?
+        } else {
+            Vec::new()
+        };
+        if contents.iter().any(|it| cms::is_signed_attributes(it)) {
             let message = "this file is a part of a CMS signature, and no image";
             return Err(Error::new(Reason::VerifyFailed, message));
         }
         let mut signed: Vec<(&Signer, &[u8])> = Vec::new();
         for signer in &self.signers {
             match &signer.attributes {
-                None => signed.push((signer, content.as_deref().unwrap_or_default())),
+                None => signed.extend(contents.iter().map(|it| (signer, it.as_slice()))),
                 Some(attributes) => {
-                    let actual = self.content_digest(sha256, file, signer.hash)?;
-                    if hex::encode(&attributes.content_digest) == actual {
+                    let actual = self.content_digests(sha256, file, signer.hash)?;
+                    if actual.contains(&hex::encode(&attributes.content_digest)) {
                         signed.push((signer, attributes.der.as_slice()));
                     }
                 }
@@ -130,15 +139,15 @@ impl Signature {
 
     /// The error if [`Self::verify`] finds no key, with the causes that Ward cannot distinguish.
     pub(super) fn unverified(&self) -> Error {
-        let mut message = "no trusted key verifies this signature: the vendor's key needs `ward \
-            firmware trust`, or the signature uses RSA-PSS with a salt length other than that of \
-            its hash (openssl needs rsa_pss_saltlen:digest)"
+        let mut message = "no trusted key verifies this signature: the signer's own key needs \
+            `ward firmware trust` (that of its CA is not enough), or the signature uses ECDSA \
+            with SHA-512"
             .to_owned();
         // Attributes name the hash, and their digest has matched.
         if self.signers.iter().any(|it| it.attributes.is_none()) {
             message += &format!(
-                ", or another hash than SHA-256 or SHA-384, such as SHA-1, or `openssl cms -sign` \
-                 lacked -binary, or {} is changed",
+                ", or a hash such as SHA-1, or `openssl cms -sign` lacked -binary, or {} is \
+                 changed",
                 self.signed_name()
             );
         }
@@ -153,10 +162,10 @@ impl Signature {
         }
     }
 
-    /// All that is signed: `ring` verifies no digest that was made elsewhere.
-    fn content(&self, file: Option<&ImageFile>) -> Result<Cow<'_, [u8]>, Error> {
+    /// Each form in which it may be signed: `ring` verifies no digest that was made elsewhere.
+    fn contents(&self, file: Option<&ImageFile>) -> Result<Vec<Vec<u8>>, Error> {
         if !self.checksums.is_empty() {
-            return Ok(Cow::Borrowed(self.checksums.as_bytes()));
+            return Ok(encodings(&self.checksums));
         }
         let file = file.ok_or_else(no_file)?;
         let mut content = Vec::new();
@@ -172,28 +181,24 @@ impl Signature {
             content.extend_from_slice(chunk);
             Ok(())
         })?;
-        Ok(Cow::Owned(content))
+        Ok(vec![content])
     }
 
-    /// In lower-case hex.
-    fn content_digest(
+    /// Of the same forms, in lower-case hex.
+    fn content_digests(
         &self,
         sha256: &str,
         file: Option<&ImageFile>,
         hash: &'static Algorithm,
-    ) -> Result<String, Error> {
+    ) -> Result<Vec<String>, Error> {
         if !self.checksums.is_empty() {
-            return Ok(hex::encode(digest(hash, self.checksums.as_bytes())));
+            let lists = encodings(&self.checksums).into_iter();
+            return Ok(lists.map(|list| hex::encode(digest(hash, &list))).collect());
         }
         if *hash == SHA256 {
-            return Ok(sha256.to_owned());
+            return Ok(vec![sha256.to_owned()]);
         }
-        let mut context = Context::new(hash);
-        file.ok_or_else(no_file)?.read(|chunk| {
-            context.update(chunk);
-            Ok(())
-        })?;
-        Ok(hex::encode(context.finish()))
+        Ok(vec![file.ok_or_else(no_file)?.digest(hash)?])
     }
 }
 
@@ -217,33 +222,4 @@ fn decode_text(file: &[u8]) -> Option<Vec<u8>> {
         .ok()
 }
 
-/// Whether it is a whole term of any line but a comment, which may name a withdrawn image.
-fn has_digest(checksums: &str, sha256: &str) -> bool {
-    let lines = checksums.trim_start_matches('\u{feff}').lines();
-    lines
-        .filter(|line| !line.trim_start().starts_with('#'))
-        .flat_map(|line| line.split(|letter: char| !letter.is_ascii_alphanumeric()))
-        .any(|term| !term.is_empty() && term.eq_ignore_ascii_case(sha256))
-}
-
 const IN_MEMORY_BYTES_MAX: u64 = 1 << 30;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_digest_counts_as_a_whole_term_outside_comments() {
-        for list in [
-            "00  a.bin\r\nAB *b.bin\r\n",
-            "SHA256 (b.bin) = ab\n",
-            "SHA2-256(b.bin)= ab\n",
-            "b.bin ab\n",
-            "\u{feff}ab  b.bin\n",
-            "\r\nAlgorithm : SHA256\r\nHash      : AB\r\nPath      : C:/b.bin\r\n",
-        ] {
-            assert!(has_digest(list, "ab"), "{list}");
-        }
-        assert!(!has_digest("\u{feff}# ab\nabc  c.bin\n0ab\n # ab\n", "ab"));
-    }
-}

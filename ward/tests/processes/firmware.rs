@@ -44,6 +44,11 @@ openssl dgst -sha1 -sign rsa.key -out bare-sha1.sig new.bin
 printf '\061\015\060\013\006\011\052\206\110\206\367\015\001\011\004' >attributes.bin
 openssl dgst -sha256 -sign p256.key -out attributes.sig attributes.bin
 openssl dgst -sha256 -sign p256.key -out bare-sums.sig SHA256SUMS
+key ed ed25519; openssl pkeyutl -sign -rawin -inkey ed.key -in new.bin -out ed.sig
+cms sha512.sig rsa -in new.bin -outform DER -md sha512
+{ printf '\377\376'; sha512sum old.bin new.bin | iconv -t UTF-16LE; } >SHA512SUMS
+openssl dgst -sha512 -sign rsa.key -out utf16.sig SHA512SUMS
+mkdir mixed; cp new.bin mixed/old.bin; cp new.bin mixed/renamed.bin
 "#;
 
 const COSIGN: &str = "export COSIGN_PASSWORD=; cosign generate-key-pair
@@ -148,6 +153,7 @@ fn only_a_file_that_the_vendor_has_signed_reaches_a_device() {
         "Acme p256.crt",
         "Acme p384.der",
         "Acme rsa.pub",
+        "Acme ed.crt",
         "Borg borg.crt",
     ] {
         site.ok(
@@ -163,6 +169,19 @@ fn only_a_file_that_the_vendor_has_signed_reaches_a_device() {
     }
     a_finding_follows_the_approvals(&site);
     a_wrong_model_is_named_and_replaced(&site);
+    an_image_that_a_feed_lists_is_refused(&site);
+}
+
+fn an_image_that_a_feed_lists_is_refused(site: &Site) {
+    let sha256 = site.shell("sha256sum new.bin");
+    let pattern = format!("[file:hashes.'SHA-256' = '{sha256:.64}']");
+    let indicator = serde_json::json!({"type": "indicator", "name": "trojan", "pattern": pattern});
+    std::fs::write(site.path("isac.json"), indicator.to_string()).unwrap();
+    site.ok("advisory add isac.json", "");
+
+    site.refused("firmware check new.bin --device pump-7", "(trojan)");
+    site.ok("firmware list", "(trojan)");
+    site.ok("firmware check twin.bin --device vent-1", "approved for");
 }
 
 fn bad_input_is_refused(site: &Site) {
@@ -186,15 +205,20 @@ fn bad_input_is_refused(site: &Site) {
         ("attributes.bin", "attributes.sig", "part of a CMS"),
         ("new.bin", "borg.sig", "signed by Borg"),
         ("new.bin", "unknown.sig", "no trusted key"),
-        ("new.bin", "bare-salt.sig", "PSS with a salt length"),
         ("old.bin", "text.sig", "lacked -binary"),
         ("old.bin", "smime.sig", "-outform DER"),
         ("new.bin", "long-smime.sig", "-outform DER"),
     ] {
         site.refused(&add(file, signature), why);
     }
-    let printed = site.refused(&add("new.bin", "salt.sig"), "PSS with a salt length");
+    let printed = site.refused(&add("new.bin", "unknown.sig"), "its CA is not enough");
     assert!(!printed.contains("changed"), "{printed}");
+    for file in ["mixed/old.bin", "mixed/renamed.bin"] {
+        site.refused(
+            &add(file, "sums.sig --checksums SHA256SUMS"),
+            "for \"new.bin\"",
+        );
+    }
     site.ok("firmware list", "no image is approved");
 }
 
@@ -205,6 +229,11 @@ fn every_format_is_verified(site: &Site) {
         "bare.sig",
         "pss.sig",
         "bare-pss.sig",
+        "salt.sig",
+        "bare-salt.sig",
+        "sha512.sig",
+        "ed.sig",
+        "utf16.sig --checksums SHA512SUMS",
         "base64.sig",
         "sums.sig --checksums SHA256SUMS",
         "bare-sums.sig --checksums SHA256SUMS",

@@ -66,7 +66,9 @@ pub(super) fn firmware(
     let version = &entry.body.text;
     let mut images = known(&subject.sources.images)?.iter();
     if !images.any(|image| image.id == entry.body.subject && image.is_approved) {
-        let detail = format!("the image of version {version} is no longer approved; {command}");
+        let detail = format!(
+            "the image of version {version} is no longer approved, or a feed lists it; {command}"
+        );
         return Ok(Verdict {
             evidence: vec![version.clone()],
             ..Verdict::new(State::Failed, detail)

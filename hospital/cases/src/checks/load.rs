@@ -10,8 +10,9 @@ use collector_api::refusal::RefusalReason;
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::time::{MINUTE_MS, date_and_minute};
+use findings::Findings;
 use findings::evaluation::passwords_of;
-use firmware::Approved;
+use firmware::{Approved, ImageView};
 use inventory::containment::at_once;
 use inventory::{Declared, Observed, Snapshot, collector_client};
 use kms_client::Client;
@@ -23,6 +24,7 @@ use super::facts::{
     Facts, Found, INDICATOR, Known, Orders, Sources, Traffic, known, subnet, unknown,
 };
 use crate::case::Case;
+use crate::entry::Action;
 
 impl Facts {
     /// Reads all sources, within a limited time. It never fails: see [`Facts::check`].
@@ -46,11 +48,11 @@ async fn sources(client: &Client, case: &Case) -> Known<Sources> {
     let collector = connect(client, &declared, &observed);
     let end = deadline();
     let segments = load_plan(client, &declared);
-    let (orders, traffic, segments, approved, secrets, findings, feeds, alarms) = futures::join!(
+    let (orders, traffic, segments, images, secrets, findings, feeds, alarms) = futures::join!(
         Box::pin(orders(client, case, &declared.devices, end)),
         Box::pin(traffic(&collector, case, &snapshot, end)),
         read("the segments", end, Box::pin(segments)),
-        read("the firmware", end, Box::pin(Approved::load(client))),
+        read("the firmware", end, Box::pin(images(client, case))),
         read("the secrets", end, Box::pin(client.list_secrets("device/"))),
         Box::pin(open_findings(&collector, case, end)),
         Box::pin(feeds(&collector, end)),
@@ -66,7 +68,7 @@ async fn sources(client: &Client, case: &Case) -> Known<Sources> {
         orders,
         traffic,
         segments,
-        images: approved.map(|approved| approved.images()),
+        images,
         passwords_ms: secrets.map(|secrets| oldest_passwords(case, &secrets)),
         findings: findings.map(|(found, _)| found),
         feeds: feeds.and(is_complete),
@@ -173,6 +175,21 @@ async fn traffic(
         }
     }
     Ok(traffic)
+}
+
+/// One that was checked for the case, and that a feed lists by now, counts as not approved.
+async fn images(client: &Client, case: &Case) -> Result<Vec<ImageView>, Error> {
+    let mut digests = Vec::new();
+    for entry in case.entries_of(Action::FirmwareChecked) {
+        digests.push(entry.body.subject.clone());
+    }
+    let listed = Box::pin(Findings::listed_digests(client, &digests)).await?;
+
+    let mut images = Approved::load(client).await?.images();
+    for image in &mut images {
+        image.is_approved &= listed.iter().all(|it| it.value != image.id);
+    }
+    Ok(images)
 }
 
 fn oldest_passwords(case: &Case, secrets: &[Secret]) -> HashMap<String, u64> {

@@ -37,6 +37,7 @@ pub(super) async fn list(
         feed: arguments.feed.unwrap_or_default(),
         all: arguments.all,
         only_summary: false,
+        values: Vec::new(),
     };
     let response = collector.list_indicators(request).await?;
     print(format, &Listed(response.indicators))?;

@@ -138,6 +138,7 @@ impl Summary {
             feed: self.feed.clone(),
             all: false,
             only_summary: true,
+            values: Vec::new(),
         };
         match collector.list_indicators(request).await {
             Ok(list) => {

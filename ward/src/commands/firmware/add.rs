@@ -12,6 +12,7 @@ use common::text::counted;
 use findings::Findings;
 use firmware::{
     Approved, Approver, Change, Entry, FirmwareImage, ImageFile, Signature, check_models,
+    decode_checksums, is_authority,
 };
 use inventory::software_version::same_version;
 use inventory::{Row, Snapshot};
@@ -19,6 +20,7 @@ use kms_client::Client;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
+use super::feeds::warn_of_listed;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
 
@@ -85,8 +87,15 @@ pub(super) async fn trust(
     approved: &Approved,
     arguments: TrustArguments,
 ) -> Result<(), Failure> {
-    let key = Entry::key(&arguments.vendor, &read_small(&arguments.file)?);
+    let file = read_small(&arguments.file)?;
+    let key = Entry::key(&arguments.vendor, &file);
     let key = key.map_err(|error| Failure::from(error).of(arguments.file.display()))?;
+    if is_authority(&file) {
+        print_note(
+            "warning: this is the certificate of a CA, and Ward trusts only its own key; if a \
+             certificate that it has issued signs the images, trust that one",
+        );
+    }
     print(format, &store(client, Change::new(approved, key)?).await?)
 }
 
@@ -107,6 +116,9 @@ pub(super) async fn add(
     let change = Change::new(approved, Entry::Image(Box::new(image.clone())))?;
     for warning in warnings {
         print_note(visible_value(&warning));
+    }
+    if !arguments.baseline {
+        warn_of_listed(client, std::slice::from_ref(&image.sha256)).await;
     }
     let mut added = store(client, change).await?;
     if !arguments.baseline {
@@ -151,9 +163,7 @@ fn candidates(
         return Err(Failure::new(Reason::CHECK_FAILED, sentence).of(path.display()));
     };
     let checksums = arguments.checksums.as_deref().map(read_small).transpose()?;
-    let checksums = String::from_utf8(checksums.unwrap_or_default());
-    let checksums = checksums
-        .map_err(|_| Failure::new(Reason::INVALID_ARGUMENT, "--checksums is no text in UTF-8"))?;
+    let checksums = decode_checksums(&checksums.unwrap_or_default())?;
     let signature = Signature::parse(&read_small(signature_path)?, checksums);
     let signature = signature.map_err(|error| Failure::from(error).of(signature_path.display()))?;
     Ok(approved.signed(&file, &signature, &image)?)

@@ -14,6 +14,7 @@ use serde::Serialize;
 use sys::terminal::visible_value;
 
 use super::copy::copy;
+use super::feeds::refuse_listed;
 use super::list::device;
 use crate::error::{Failure, Reason};
 use crate::notices::{print_notices, print_plain};
@@ -66,6 +67,7 @@ pub(super) async fn check(
     arguments: CheckArguments,
 ) -> Result<(), Failure> {
     let file = ImageFile::open(&arguments.file)?;
+    refuse_listed(client, file.sha256()).await?;
     let image = approved.check(&file).map_err(refusal)?;
     let snapshot = Snapshot::load(client).await?;
     print_notices(&snapshot.notices, format);

@@ -3,6 +3,7 @@
 mod add;
 mod check;
 mod copy;
+mod feeds;
 mod list;
 
 use clap::Subcommand;
@@ -35,7 +36,7 @@ pub(crate) enum FirmwareVerb {
     ///
     /// It takes a second operator, except under `ward up`: repeat the command after the approval.
     Trust(add::TrustArguments),
-    /// Check a file before it is installed; exits with 1 unless it is approved.
+    /// Check a file before it is installed; exits with 1 unless it is approved and in no feed.
     Check(check::CheckArguments),
 }
 
@@ -48,6 +49,10 @@ pub(super) async fn run(global: &GlobalOptions, verb: FirmwareVerb) -> Result<()
         print_note(format_args!(
             "warning: this version cannot read {count} of the keys and images, and ignores them"
         ));
+    }
+    if matches!(verb, FirmwareVerb::List | FirmwareVerb::Show(_)) {
+        let digests: Vec<_> = approved.images().into_iter().map(|it| it.id).collect();
+        feeds::warn_of_listed(client, &digests).await;
     }
     match verb {
         FirmwareVerb::List => list::list(format, approved),
