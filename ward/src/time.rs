@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::str::FromStr;
 
 use common::error::Error;
-use common::local_time::{LOCAL_ZONE, SHOWN, formatted_in, zoned};
+use common::local_time::{LOCAL_ZONE, SHOWN, formatted_in, with_local_times, zoned};
 pub(crate) use common::local_time::{formatted, local};
 use common::time::{parse_rfc3339, rfc3339_or_unknown, to_ms};
 use jiff::civil::{Date, DateTime, Time};
@@ -35,22 +35,6 @@ pub(crate) fn shown_again(rfc3339: &str) -> String {
 /// A stored sentence with its times, `2026-12-24 13:03 UTC`, as [`local`] on a screen.
 pub(crate) fn with_shown_times(sentence: &str) -> String {
     screen::choose(with_local_times(sentence), sentence.to_owned())
-}
-
-fn with_local_times(sentence: &str) -> String {
-    let pieces = sentence.split_inclusive(" UTC").map(|piece| {
-        let replaced = |example: &str, seconds: &str| {
-            let at = piece.len().checked_sub(example.len())?;
-            let (before, time) = piece.split_at_checked(at)?;
-            let (day, minute) = time.strip_suffix(" UTC")?.split_once(' ')?;
-            let ms = parse_rfc3339(&format!("{day}T{minute}{seconds}Z"))?;
-            Some(format!("{before}{}", local(ms)))
-        };
-        replaced("2026-12-24 13:03 UTC", ":00")
-            .or_else(|| replaced("2026-12-24 13:03:05 UTC", ""))
-            .unwrap_or_else(|| piece.to_owned())
-    });
-    pieces.collect()
 }
 
 /// A time on the command line: a day, a time of day, or both, with or without a zone.
@@ -395,14 +379,5 @@ mod tests {
         for typed in others.split(',') {
             assert_eq!(period(typed, ""), Err(USAGE.to_owned()), "{typed}");
         }
-    }
-
-    #[test]
-    fn a_time_in_a_stored_sentence_becomes_local() {
-        assert_eq!(
-            with_local_times("until 1970-01-01 00:01 UTC by ada, in UTC"),
-            format!("until {} by ada, in UTC", local(60_000))
-        );
-        assert_eq!(with_local_times("1970-01-01 00:01:05 UTC"), local(65_000));
     }
 }

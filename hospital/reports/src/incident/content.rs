@@ -3,7 +3,7 @@
 use cases::limits::DEVICES_NAMED_MAX;
 use cases::timeline::Progress;
 use cases::{Action, Phase, State, Step};
-use common::local_time::{LOCAL_ZONE, formatted, local};
+use common::local_time::{LOCAL_ZONE, formatted, local, with_local_times};
 use common::text::counted;
 use sys::terminal::visible_value;
 
@@ -369,7 +369,9 @@ fn outcome(text: &str, is_bad: bool) -> Text {
 }
 
 /// What a person or a device wrote. Its lines stay, and other control characters are escaped.
+/// Stored sentences have their times in UTC; they get the report's zone.
 fn cell(text: &str) -> Text {
+    let text = &with_local_times(text);
     if !text.contains('\n') {
         return Text::plain(visible_value(text));
     }

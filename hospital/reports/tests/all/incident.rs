@@ -60,6 +60,34 @@ fn a_note_that_is_higher_than_a_page_is_printed_whole() {
 }
 
 #[test]
+#[ignore = "ci: needs another program"]
+fn names_are_intact_in_both_forms() {
+    let names = [
+        "Łukasz Şahin",
+        "Nguyễn Dvořák",
+        "Ștefan Erdős",
+        "Ελένη",
+        "Ольга",
+    ];
+    let notes = names.map(|name| Action::Noted.body("", name));
+    let document = report_of(case_with(notes.to_vec()), Vec::new()).document("");
+
+    let pdf = poppler("pdftotext -raw - -", &document);
+    for text in pdf.into_iter().chain([document.html()]) {
+        assert!(names.iter().all(|name| text.contains(name)), "{text}");
+        assert!(!text.contains("the font lacks"));
+    }
+}
+
+#[test]
+fn a_time_in_a_stored_sentence_is_shown_like_all_others() {
+    let note = Action::Noted.body("", "accepted until 2027-01-31 12:00 UTC");
+    let document = report_of(case_with(vec![note]), Vec::new()).document("");
+    let time = common::local_time::local(OPENED_MS);
+    assert!(document.html().contains(&format!("accepted until {time}")));
+}
+
+#[test]
 fn a_deadline_is_met_only_by_an_answer_in_time() {
     for (answers, due_after_ms, expected) in [
         (1, 1_000, "met"),

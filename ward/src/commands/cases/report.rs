@@ -19,7 +19,7 @@ use crate::error::{Failure, Reason};
 use crate::out_file::file_name;
 use crate::output::{Format, Output, json, print, print_note, table_pages};
 use crate::report_file::{self, FileFormat};
-use crate::time::shown;
+use crate::time::{shown, with_shown_times};
 
 #[derive(Args, Debug)]
 pub(crate) struct TimelineArguments {
@@ -95,7 +95,7 @@ pub(super) async fn timeline(
                 source,
                 line.who,
                 line.device,
-                line.text,
+                with_shown_times(&line.text),
             ])
         });
         table_pages(["TIME", "SOURCE", "WHO", "DEVICE", "WHAT"], rows)?;

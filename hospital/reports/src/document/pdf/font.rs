@@ -1,23 +1,78 @@
-//! Helvetica in the encoding WinAnsi, which every reader of PDF has: codes and widths.
+//! Chooses the font of a text: Helvetica, which every reader of PDF has, or else the embedded
+//! Arimo. A character that both lack becomes `?`.
 
-/// The codes of a text. A character that the encoding lacks becomes `?`.
-pub(super) fn encode(text: &str) -> Vec<u8> {
-    text.chars().map(|it| code(it).unwrap_or(b'?')).collect()
+use pdf_writer::{Name, Pdf, Ref};
+use unicode_normalization::UnicodeNormalization;
+
+use super::arimo::{Arimo, Glyph};
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Font {
+    is_embedded: bool,
+    is_bold: bool,
+}
+
+impl Font {
+    pub(super) fn of(text: &str, is_bold: bool) -> Self {
+        let arimo = Arimo::of_weight(is_bold);
+        let needs_arimo = |letter: char| code(letter).is_none() && arimo.glyph(letter).is_some();
+        Self {
+            is_embedded: text.nfc().any(needs_arimo),
+            is_bold,
+        }
+    }
+
+    pub(super) fn name(self) -> Name<'static> {
+        if self.is_embedded {
+            Arimo::of_weight(self.is_bold).name
+        } else if self.is_bold {
+            Name(b"Helvetica-Bold")
+        } else {
+            Name(b"Helvetica")
+        }
+    }
+
+    pub(super) fn encode(self, text: &str) -> Vec<u8> {
+        if self.is_embedded {
+            return glyphs(text, self.is_bold)
+                .flat_map(|glyph| glyph.id.to_be_bytes())
+                .collect();
+        }
+        text.nfc().map(|it| code(it).unwrap_or(b'?')).collect()
+    }
+
+    /// Writes its objects, and returns the one that pages refer to.
+    pub(super) fn write(self, pdf: &mut Pdf, next: &mut Ref) -> Ref {
+        if self.is_embedded {
+            return Arimo::of_weight(self.is_bold).embed(pdf, next);
+        }
+
+        let id = next.bump();
+        pdf.type1_font(id)
+            .base_font(self.name())
+            .encoding_predefined(Name(b"WinAnsiEncoding"));
+        id
+    }
 }
 
 pub(super) fn can_encode(text: &str) -> bool {
-    text.chars().all(|it| code(it).is_some())
+    let arimo = Arimo::of_weight(false);
+    text.nfc().all(|letter| arimo.glyph(letter).is_some())
 }
 
-/// The width of a text in points.
+/// The width of a text in points, in either font.
 pub(super) fn width(text: &str, size: f32, is_bold: bool) -> f32 {
-    let widths = if is_bold { &BOLD } else { &REGULAR };
-    let codes = text.chars().map(|it| code(it).unwrap_or(b'?'));
-    let widths = codes.map(|it| f32::from(widths[usize::from(it - b' ')]));
+    let widths = glyphs(text, is_bold).map(|glyph| f32::from(glyph.width));
     widths.sum::<f32>() * size / 1000.0
 }
 
-/// Never less than that of the space.
+fn glyphs(text: &str, is_bold: bool) -> impl Iterator<Item = Glyph> {
+    let arimo = Arimo::of_weight(is_bold);
+    text.nfc()
+        .filter_map(move |letter| arimo.glyph(letter).or_else(|| arimo.glyph('?')))
+}
+
+/// In Helvetica's encoding, WinAnsi.
 fn code(letter: char) -> Option<u8> {
     if matches!(letter, ' '..='~' | '\u{a0}'..='\u{ff}') {
         return u8::try_from(letter).ok();
@@ -29,40 +84,3 @@ fn code(letter: char) -> Option<u8> {
 
 /// The characters of the codes 0x80 to 0x9f, where WinAnsi is not Latin-1; a space if it has none.
 const FROM_0X80: &str = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
-
-/// In thousandths of the size, from the code 0x20 on; Adobe's metrics of the standard fonts.
-#[rustfmt::skip]
-const REGULAR: [u16; 224] = [
-    278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278,
-    556, 556, 556, 556, 556, 556, 556, 556, 556, 556, 278, 278, 584, 584, 584, 556,
-    1015, 667, 667, 722, 722, 667, 611, 778, 722, 278, 500, 667, 556, 833, 722, 778,
-    667, 778, 722, 667, 611, 722, 667, 944, 667, 667, 611, 278, 278, 278, 469, 556,
-    333, 556, 556, 500, 556, 556, 278, 556, 556, 222, 222, 500, 222, 833, 556, 556,
-    556, 556, 333, 500, 278, 556, 500, 722, 500, 500, 500, 334, 260, 334, 584, 350,
-    556, 350, 222, 556, 333, 1000, 556, 556, 333, 1000, 667, 333, 1000, 350, 611, 350,
-    350, 222, 222, 333, 333, 350, 556, 1000, 333, 1000, 500, 333, 944, 350, 500, 667,
-    278, 333, 556, 556, 556, 556, 260, 556, 333, 737, 370, 556, 584, 333, 737, 333,
-    400, 584, 333, 333, 333, 556, 537, 278, 333, 333, 365, 556, 834, 834, 834, 611,
-    667, 667, 667, 667, 667, 667, 1000, 722, 667, 667, 667, 667, 278, 278, 278, 278,
-    722, 722, 778, 778, 778, 778, 778, 584, 778, 722, 722, 722, 722, 667, 667, 611,
-    556, 556, 556, 556, 556, 556, 889, 500, 556, 556, 556, 556, 278, 278, 278, 278,
-    556, 556, 556, 556, 556, 556, 556, 584, 611, 556, 556, 556, 556, 500, 556, 500,
-];
-
-#[rustfmt::skip]
-const BOLD: [u16; 224] = [
-    278, 333, 474, 556, 556, 889, 722, 238, 333, 333, 389, 584, 278, 333, 278, 278,
-    556, 556, 556, 556, 556, 556, 556, 556, 556, 556, 333, 333, 584, 584, 584, 611,
-    975, 722, 722, 722, 722, 667, 611, 778, 722, 278, 556, 722, 611, 833, 722, 778,
-    667, 778, 722, 667, 611, 722, 667, 944, 667, 667, 611, 333, 278, 333, 584, 556,
-    333, 556, 611, 556, 611, 556, 333, 611, 611, 278, 278, 556, 278, 889, 611, 611,
-    611, 611, 389, 556, 333, 611, 556, 778, 556, 556, 500, 389, 280, 389, 584, 350,
-    556, 350, 278, 556, 500, 1000, 556, 556, 333, 1000, 667, 333, 1000, 350, 611, 350,
-    350, 278, 278, 500, 500, 350, 556, 1000, 333, 1000, 556, 333, 944, 350, 500, 667,
-    278, 333, 556, 556, 556, 556, 280, 556, 333, 737, 370, 556, 584, 333, 737, 333,
-    400, 584, 333, 333, 333, 611, 556, 278, 333, 333, 365, 556, 834, 834, 834, 611,
-    722, 722, 722, 722, 722, 722, 1000, 722, 667, 667, 667, 667, 278, 278, 278, 278,
-    722, 722, 778, 778, 778, 778, 778, 584, 778, 722, 722, 722, 722, 667, 667, 611,
-    556, 556, 556, 556, 556, 556, 889, 556, 556, 556, 556, 556, 278, 278, 278, 278,
-    611, 611, 611, 611, 611, 611, 611, 584, 611, 611, 611, 611, 611, 556, 611, 556,
-];

@@ -1,11 +1,15 @@
 //! A document as a PDF file of A4 pages, with text that can be searched and copied.
 
+mod arimo;
 mod font;
 mod layout;
 mod wrap;
 
-use pdf_writer::{Content, Finish, Name, Pdf, Rect, Ref, Str, TextStr};
+use std::collections::BTreeSet;
 
+use pdf_writer::{Content, Finish, Pdf, Rect, Ref, Str, TextStr};
+
+use self::font::Font;
 use self::layout::Strip;
 use crate::document::model::{Document, Label, Shape, Tone};
 
@@ -14,9 +18,12 @@ impl Document {
     #[must_use]
     pub fn pdf(&self) -> Vec<u8> {
         let (scale, pages) = self.fit();
-        let [catalog, tree, info, regular, bold] = [1, 2, 3, 4, 5].map(Ref::new);
-        let ids = (6..).step_by(2).map(|it| (Ref::new(it), Ref::new(it + 1)));
-        let ids: Vec<_> = ids.take(pages.len()).collect();
+        let mut next = Ref::new(1);
+        let catalog = next.bump();
+        let tree = next.bump();
+        let info = next.bump();
+        let ids: Vec<_> = pages.iter().map(|_| (next.bump(), next.bump())).collect();
+
         let mut pdf = Pdf::new();
         let mut root = pdf.catalog(catalog);
         root.pages(tree).lang(TextStr("en"));
@@ -25,21 +32,23 @@ impl Document {
         (pdf.document_info(info).title(TextStr(&self.full_title))).producer(TextStr("Ward"));
         let kids = ids.iter().map(|(page, _)| *page);
         pdf.pages(tree).kids(kids).count(ids.len() as i32);
-        for (id, name) in [(regular, REGULAR), (bold, BOLD)] {
-            let mut font = pdf.type1_font(id);
-            (font.base_font(name)).encoding_predefined(Name(b"WinAnsiEncoding"));
+
+        let mut used = BTreeSet::new();
+        for (index, (strip, (_, stream))) in pages.iter().zip(&ids).enumerate() {
+            let number = format!("Page {} of {}", index + 1, pages.len());
+            let mut content = Content::new();
+            draw(&mut content, &mut used, &strip.shapes, scale);
+            draw(&mut content, &mut used, &self.footer_of(strip, number), 1.0);
+            pdf.stream(*stream, &content.finish());
         }
-        for (index, (strip, (id, stream))) in pages.iter().zip(ids).enumerate() {
+
+        let write = |font: Font| (font.name(), font.write(&mut pdf, &mut next));
+        let fonts: Vec<_> = used.into_iter().map(write).collect();
+        for (id, stream) in ids {
             let mut page = pdf.page(id);
             page.media_box(Rect::new(0.0, 0.0, PAGE_WIDTH, PAGE_HEIGHT));
             page.parent(tree).contents(stream);
-            (page.resources().fonts().pair(REGULAR, regular)).pair(BOLD, bold);
-            page.finish();
-            let number = format!("Page {} of {}", index + 1, pages.len());
-            let mut content = Content::new();
-            draw(&mut content, &strip.shapes, scale);
-            draw(&mut content, &self.footer_of(strip, number), 1.0);
-            pdf.stream(stream, &content.finish());
+            page.resources().fonts().pairs(fonts.iter().copied());
         }
         pdf.finish()
     }
@@ -84,7 +93,7 @@ impl Document {
 }
 
 /// Shapes count down from the top left corner of the text, and PDF counts up.
-fn draw(content: &mut Content, shapes: &[Shape], scale: f32) {
+fn draw(content: &mut Content, used: &mut BTreeSet<Font>, shapes: &[Shape], scale: f32) {
     let mut current = None;
     let mut set_tone = |content: &mut Content, tone: Tone| {
         if current.replace(tone) == Some(tone) {
@@ -108,18 +117,17 @@ fn draw(content: &mut Content, shapes: &[Shape], scale: f32) {
                     x -= font::width(&it.text, it.size, it.is_bold) / 2.0;
                 }
                 set_tone(content, it.tone);
+                let font = Font::of(&it.text, it.is_bold);
+                used.insert(font);
                 content.begin_text();
-                content.set_font(if it.is_bold { BOLD } else { REGULAR }, it.size);
+                content.set_font(font.name(), it.size);
                 content.next_line(x, -it.y);
-                content.show(Str(&font::encode(&it.text))).end_text();
+                content.show(Str(&font.encode(&it.text))).end_text();
             }
         }
     }
     content.restore_state();
 }
-
-const REGULAR: Name<'_> = Name(b"Helvetica");
-const BOLD: Name<'_> = Name(b"Helvetica-Bold");
 
 /// In points, as are the following.
 const PAGE_WIDTH: f32 = 595.0;
