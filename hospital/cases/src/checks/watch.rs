@@ -120,10 +120,8 @@ pub(super) fn alarm(
 /// The return of a drill is no order, so an alarm that recurs after it has no event of its own.
 fn repetitions(row: &Row) -> impl Iterator<Item = (u64, String)> {
     let alarms = row.observed.iter().flat_map(|seen| &seen.alarms);
-    alarms.map(|it| {
-        (
-            it.repeated_ms,
-            format!("an alarm recurred: {}", it.sentence),
-        )
+    alarms.map(|alarm| {
+        let what = format!("an alarm recurred: {}", alarm.sentence);
+        (alarm.repeated_ms, what)
     })
 }
