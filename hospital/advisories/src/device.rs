@@ -2,15 +2,18 @@
 
 use crate::condition::{Circumstances, without_system};
 use crate::limits::NAME_CHARS_MAX;
-use crate::name::{Model, Vendor, split};
+use crate::model::Product;
+use crate::name::{Model, Naming, Vendor, split};
 use crate::text::clean;
 use crate::version::{Typed, Version, starts_with_addition};
 
-/// What the three fields of a product state.
+/// What the fields of a product state, under one of its names.
 #[derive(Debug)]
 pub(crate) struct Device {
     pub(crate) vendor: Vendor,
     pub(crate) model: Model,
+    /// That of the best of all its names.
+    pub(crate) naming: Naming,
     pub(crate) version: Typed,
     /// The version field, for reasons.
     pub(crate) version_text: String,
@@ -18,6 +21,19 @@ pub(crate) struct Device {
 }
 
 impl Device {
+    /// One for the model, and one for each of its other names.
+    pub(crate) fn under_each_name(product: &Product) -> Vec<Self> {
+        let names = [&product.model].into_iter().chain(&product.other_names);
+        let read = |name: &String| Self::read(&product.vendor, name, &product.version);
+        let mut all: Vec<Self> = names.map(read).collect();
+        let best = all.iter().map(|device| device.naming).max();
+        for device in &mut all {
+            device.naming = best.unwrap_or(device.naming);
+            device.circumstances.add_system(&product.operating_system);
+        }
+        all
+    }
+
     pub(crate) fn read(vendor_field: &str, model: &str, version: &str) -> Self {
         let [vendor_field, model, version] =
             [vendor_field, model, version].map(|field| clean(field, NAME_CHARS_MAX));
@@ -45,11 +61,14 @@ impl Device {
                 typed = whole;
             }
         }
+        let circumstances = Circumstances::read(&format!("{model}, {version}"));
+        let model = Model::new(&name, &version, &vendor_field, &vendor);
         Self {
-            model: Model::new(&name, &version, &vendor_field, &vendor),
+            naming: model.naming(),
+            model,
             vendor,
             version: typed,
-            circumstances: Circumstances::read(&format!("{model}, {version}")),
+            circumstances,
             version_text: version,
         }
     }

@@ -12,7 +12,7 @@ use super::proof::Proof;
 use crate::device::Device;
 use crate::entry::{Entry, Source};
 use crate::model::Content;
-use crate::name::{Fit, Form, Level, Term, compare, split};
+use crate::name::{Fit, Form, Level, Likeness, Term, compare, split};
 use crate::text::{has_digit, is_among};
 use crate::version::Versions;
 
@@ -22,6 +22,8 @@ pub(super) struct Candidate<'a> {
     pub(super) level: Level,
     fit: Option<Fit>,
     is_excepted: bool,
+    /// Its vendor is unrelated to the device's, so it raises a question at most.
+    is_foreign: bool,
 }
 
 /// More entries than these are a list of a class, and not examples beside it.
@@ -37,14 +39,17 @@ impl<'a> Compared<'a> {
         let fit = Some(self.fit).filter(Fit::is_possible)?;
         let is_rare = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
         let is_named = fit.level <= Level::Shortened && fit.weight >= NO_VENDOR_WEIGHT_MIN;
+        let is_significant = fit.likeness == Likeness::Significant;
         let level = match self.relation {
             Relation::Same => fit.level,
+            // Without the vendor, "MAC" is not enough for a "MAC 5500".
+            _ if fit.has_extra && !is_significant && !fit.is_complete => return None,
             Relation::Unknown
                 if (is_rare && fit.is_specific) || (is_named && fit.level == Level::Exact) =>
             {
                 fit.level
             }
-            Relation::Unknown | Relation::Mentioned if is_named => Level::Possible,
+            Relation::Unknown if is_named => Level::Possible,
             Relation::Unknown
                 if fit.is_specific
                     && fit.keys != 0
@@ -52,41 +57,8 @@ impl<'a> Compared<'a> {
             {
                 Level::Possible
             }
-            Relation::Mentioned if is_rare && fit.is_specific => Level::Possible,
-            Relation::Other
-                if is_rare && is_named && (fit.is_specific || fit.level == Level::Exact) =>
-            {
-                Level::Possible
-            }
-            Relation::Other if fit.has_model_number && fit.weight >= OTHER_VENDOR_WEIGHT_MIN => {
-                Level::Possible
-            }
-            // A code such as `QBL90`, with an edition more or less.
-            Relation::Other if fit.shares_code && fit.weight > NO_VENDOR_WEIGHT_MIN => {
-                Level::Possible
-            }
-            Relation::Other
-                if fit.is_specific && !fit.has_extra && fit.weight > OTHER_VENDOR_WEIGHT_MIN =>
-            {
-                Level::Possible
-            }
-            // A short name is enough where the version can tell whether it is that product.
-            Relation::Other | Relation::Mentioned
-                if fit.level <= Level::Covered
-                    && fit.is_complete
-                    && fit.is_specific
-                    && matches!(*self.entry.versions, Versions::Some(_)) =>
-            {
-                Level::Possible
-            }
-            // The whole code under another name: a maker and its brand.
-            Relation::Other
-                if fit.level <= Level::Shortened
-                    && fit.is_specific
-                    && fit.terms.count_ones() >= 3 =>
-            {
-                Level::Possible
-            }
+            Relation::Mentioned if is_named || (is_rare && is_significant) => Level::Possible,
+            Relation::Mentioned | Relation::Other if self.outweighs_vendor() => Level::Possible,
             Relation::Unknown | Relation::Mentioned | Relation::Other => return None,
         };
         Some(Candidate {
@@ -99,11 +71,44 @@ impl<'a> Compared<'a> {
             },
             fit: Some(fit),
             is_excepted: self.exception == Some(Level::Exact),
+            is_foreign: matches!(self.relation, Relation::Mentioned | Relation::Other),
         })
+    }
+
+    /// Whether the names are so alike that the other vendor may be a dealer or a former owner.
+    fn outweighs_vendor(&self) -> bool {
+        let fit = &self.fit;
+        let is_rare = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
+        // A short name is enough where the version can tell whether it is that product.
+        let has_range = matches!(*self.entry.versions, Versions::Some(_));
+        let is_whole_name = fit.level <= Level::Covered && fit.is_complete && fit.is_specific;
+        let is_spelt = fit.likeness != Likeness::Inferred;
+        if fit.level == Level::Exact && (is_rare || (is_spelt && is_whole_name && has_range)) {
+            return true;
+        }
+
+        let is_named = fit.level <= Level::Shortened && (is_rare || fit.terms.count_ones() >= 3);
+        let is_whole_model = !fit.has_extra && fit.weight > OTHER_VENDOR_WEIGHT_MIN;
+        // Such as `QBL90`, with an edition more or less.
+        let shares_code = fit.shares_code && fit.weight > NO_VENDOR_WEIGHT_MIN;
+        fit.likeness == Likeness::Significant
+            && fit.is_specific
+            && (is_named || is_whole_model || shares_code || (is_whole_name && has_range))
     }
 }
 
 impl<'a> Candidate<'a> {
+    /// An entry that may mean the device, although their names do not show it.
+    pub(super) fn possible(entry: &'a Entry) -> Self {
+        Self {
+            entry,
+            level: Level::Possible,
+            fit: None,
+            is_excepted: false,
+            is_foreign: false,
+        }
+    }
+
     /// Those of the entries that are not about another product.
     pub(super) fn among(compared: &[Compared<'a>]) -> Vec<Self> {
         let siblings = compared.iter().filter(|other| !other.fit.is_possible());
@@ -154,14 +159,7 @@ impl<'a> Candidate<'a> {
                 || (is_brand && is_own_brand(entry))
                 || (has_model && entry.subject.is_class && !is_heading(entry))
         });
-        meant
-            .map(|entry| Self {
-                entry,
-                level: Level::Possible,
-                fit: None,
-                is_excepted: false,
-            })
-            .collect()
+        meant.map(Self::possible).collect()
     }
 
     /// The entries of an advisory about one product, if its title is exactly the model.
@@ -191,10 +189,8 @@ impl<'a> Candidate<'a> {
             .filter(|entry| entry.subject.models.is_none());
         unlisted
             .map(|entry| Self {
-                entry,
                 level: Level::Covered,
-                fit: None,
-                is_excepted: false,
+                ..Self::possible(entry)
             })
             .collect()
     }
@@ -235,17 +231,8 @@ impl<'a> Candidate<'a> {
         let (Some(fit), Versions::Some(_)) = (self.fit, &*self.entry.versions) else {
             return false;
         };
-        let is_whole_model = fit.terms.trailing_ones() as usize >= device.model.own_terms().len();
-        // Only the vendor is in doubt.
-        let is_named = fit.level <= Level::Covered
-            && self.level > fit.level
-            && fit.is_specific
-            && fit.is_complete
-            && (fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.shares_code)
-            && (is_whole_model || !device.vendor.is_in_table());
         self.entry.subject.exceptions.is_empty()
-            && (is_named
-                || (fit.is_likely && fit.level > Level::Shortened)
+            && ((fit.is_likely && fit.level > Level::Shortened)
                 || (!fit.has_extra
                     && fit.level != Level::Suffix
                     && self.entry.lists_rare_version(&device.version)))
@@ -324,6 +311,7 @@ pub(super) fn outcomes<'a>(
         let weigh = |(candidate, outcome): (Candidate<'a>, Outcome<'a>)| {
             let is_affected = outcome.strength.is_inside()
                 && !is_disputed
+                && !candidate.is_foreign
                 && (is_unanimous || candidate.is_confirmed_by_version(device));
             let entry = candidate.entry;
             (

@@ -81,11 +81,12 @@ impl<'a> Compared<'a> {
             relation
         };
         // Two large vendors use one word for unrelated products.
+        let names_differ = fit.has_extra || !(fit.is_complete || has_digit(&subject.name));
         let is_coincidence = relation == Relation::Other
             && device.vendor.is_in_table()
             && subject.vendor.is_in_table()
             && fit.keys.count_ones() == 1
-            && device.model.keys(Term::is_number) & !fit.keys != 0;
+            && names_differ;
         (!is_coincidence).then(|| Self {
             entry,
             fit,

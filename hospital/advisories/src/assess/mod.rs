@@ -7,6 +7,7 @@ mod compared;
 mod outcome;
 mod proof;
 mod resemblance;
+mod unnamed;
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::device::Device;
 use crate::entry::Entry;
 use crate::limits::REMEDIATIONS_MAX;
 use crate::model::{Advisory, Assessment, Content, Remediation, Verdict};
-use crate::name::Level;
+use crate::name::{Level, Naming};
 
 /// What one advisory shares with a device.
 #[derive(Default)]
@@ -93,9 +94,47 @@ pub(crate) fn assess(
         return found;
     }
     match resemblance::search(content, device, relation, &compared) {
-        Ok(searched) => found.or_else(|| absent(Proof::Unrelated(searched))),
+        Ok(searched) => as_unnamed(advisory, device, relation, &compared)
+            .or(found)
+            .or_else(|| absent(Proof::Unrelated(searched))),
         Err(resemblance) => Some(question(resemblance.to_string())),
     }
+}
+
+/// Joins the answers of one advisory for two names of one product.
+pub(crate) fn worse(first: Assessment, second: Assessment) -> Assessment {
+    // Of equal verdicts, one that an entry decided has the better reason.
+    let rank = |it: &Assessment| (severity(it.verdict), !it.vulnerabilities.is_empty());
+    let (mut worst, other) = if rank(&second) > rank(&first) {
+        (second, first)
+    } else {
+        (first, second)
+    };
+    if other.verdict != Verdict::NotAffected {
+        worst.vulnerabilities.extend(other.vulnerabilities);
+        worst.vulnerabilities.sort_unstable();
+        worst.vulnerabilities.dedup();
+    }
+    worst
+}
+
+/// The answer of the entries for which the model may be an order number or a short name.
+fn as_unnamed(
+    advisory: &Arc<Advisory>,
+    device: &Device,
+    relation: Relation,
+    compared: &[Compared<'_>],
+) -> Option<Assessment> {
+    if relation != Relation::Same {
+        return None;
+    }
+    let entries = unnamed::entries(&advisory.content, device, compared);
+    let candidates: Vec<_> = entries.into_iter().map(Candidate::possible).collect();
+    let mut found = by_entries(advisory, &candidates, device)?;
+    if found.verdict == Verdict::Ask && device.naming < Naming::Name {
+        found.reason += "; the inventory has only a code for the model, so add its name";
+    }
+    Some(found)
 }
 
 /// Why the rest of the advisory does not let the candidates clear the device.

@@ -6,7 +6,9 @@ use super::compared::{Compared, Relation, has_one_product};
 use crate::device::Device;
 use crate::entry::{Mention, Source};
 use crate::model::Content;
-use crate::name::{Difference, Fit, Form, Level, Name, Role, Term, compare, split};
+use crate::name::{
+    Difference, Fit, Form, Level, Likeness, Model, Name, Role, Term, compare, split,
+};
 use crate::text::is_among;
 
 /// Nothing in an advisory resembles a device, but for entries that are settled. Only [`search`]
@@ -97,14 +99,7 @@ fn search_prose(
         };
         let is_whole = fit.keys == all_keys;
         let is_clear = match relation {
-            // Prose is full of numbers, such as ports and voltages.
-            _ if !is_whole
-                && fit.weight <= 3
-                && fit.keys & !model.keys(Term::is_number) == 0
-                && fit.level > Level::Covered =>
-            {
-                false
-            }
+            _ if is_by_chance(mention, model, fit) => false,
             Relation::Same => fit.is_specific || (is_whole && fit.level == Level::Exact),
             Relation::Mentioned => fit.is_specific && (is_whole || fit.level <= Level::Shortened),
             Relation::Unknown | Relation::Other => {
@@ -123,6 +118,24 @@ fn search_prose(
         Some(text) => Err(Resemblance::Mention(text.clone())),
         None => Ok(NoResemblance(relation)),
     }
+}
+
+/// Prose is full of words, ports and voltages that are also a part of some model.
+fn is_by_chance(mention: &Mention, model: &Model, fit: Fit) -> bool {
+    let is_whole = fit.keys == model.keys(|_| true);
+    let is_short_number = fit.weight <= 3 && fit.keys & !model.keys(Term::is_number) == 0;
+    if is_short_number && !is_whole && fit.level > Level::Covered {
+        return true;
+    }
+
+    // "Horizon" names a "Horizon Camera", but "MAC" no "Mac-Lab".
+    let key_count = model.terms.iter().filter(|term| term.is_key()).count();
+    let names_model = is_whole && (fit.weight > 3 || key_count == 1);
+    let is_model_number = fit.shares_code && fit.is_complete;
+    mention.source != Source::Title
+        && fit.likeness != Likeness::Significant
+        && !is_model_number
+        && !names_model
 }
 
 /// The unread text of another product's entry, if it has the device's name: "Orbis: up to 1.5 and

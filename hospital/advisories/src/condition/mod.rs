@@ -39,6 +39,9 @@ pub(crate) struct Circumstances {
 const UNSPECIFIC: &str = "option options installed enabled battery windows server plus \
                           revision revisions release releases prior earlier before";
 
+/// Next to an edition of Windows, these name no second one.
+const SYSTEM_DETAILS: &str = "microsoft ms emb ultimate ltsb ltsc 32 64 bit x86 x64";
+
 impl Condition {
     /// The conditions in the name and text of an entry.
     pub(crate) fn find(text: &str) -> Vec<Self> {
@@ -141,6 +144,23 @@ impl Circumstances {
             terms: split(fields),
             shipped: Period::of_device(&folded),
             serial: serial_number(&folded),
+        }
+    }
+
+    /// Adds the declared operating system. One that may be several, or that the other fields
+    /// contradict, settles nothing.
+    pub(crate) fn add_system(&mut self, declared: &str) {
+        let folded = fold(declared);
+        let Some(edition) = system::edition(&folded) else {
+            return;
+        };
+        let rest = without_system(&folded, false);
+        let is_alone = tokens(&rest).all(|token| is_among(token, SYSTEM_DETAILS));
+        let agrees = self.edition.as_ref().is_none_or(|own| *own == edition);
+        if !agrees {
+            self.edition = None;
+        } else if is_alone {
+            self.edition = Some(edition);
         }
     }
 }

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use super::pattern::{Pattern, continues, rounds_to};
 use super::terms::Term;
+use super::vocabulary::Role;
 use crate::limits::TERMS_MAX;
 
 /// Which terms of a name and a model correspond.
@@ -215,7 +216,7 @@ fn may_be_same_term(named: &Term, typed: &Term) -> bool {
     let mut pieces = [named.text.as_str(), typed.text.as_str()];
     pieces.sort_by_key(|token| token.len());
     let [short, long] = pieces;
-    if !named.is_distinctive() || !typed.is_distinctive() {
+    if !named.is_distinctive() || !typed.is_distinctive() || typed.is_variant {
         return false;
     }
     if long.starts_with(short) {
@@ -284,7 +285,10 @@ fn run(whole: &Term, pieces: &[Term], tolerance: Tolerance) -> Option<usize> {
     let are_long = pieces.iter().take(2).all(|piece| piece.has_letters(4));
     let letters_min = if tolerance.is_loose && are_long { 2 } else { 3 };
     let is_abbreviation = (letters_min..=5).contains(&whole.text.len());
-    spell(|text| text).or_else(|| is_abbreviation.then(|| spell(initial))?)
+    // Optional terms come from other fields, and follow the name by chance.
+    let ends_in_name = |count: &usize| pieces[count - 1].role != Role::Optional;
+    let by_initials = || spell(initial).filter(ends_in_name);
+    spell(|text| text).or_else(|| is_abbreviation.then(by_initials)?)
 }
 
 fn initial(text: &str) -> &str {

@@ -9,7 +9,7 @@ use super::align::{Alignment, Tolerance, align};
 use super::difference::Difference;
 use super::expand::{Form, Name};
 use super::model::Model;
-use super::overlap::Overlap;
+use super::overlap::{Likeness, Overlap};
 use super::terms::Term;
 use super::vocabulary::{Role, is_modality, is_platform};
 
@@ -38,6 +38,7 @@ pub(crate) struct Fit {
     pub(crate) has_model_number: bool,
     /// They share a proper word or a code, and not only words that many names have.
     pub(crate) is_specific: bool,
+    pub(crate) likeness: Likeness,
     /// After the keys that they share, the name has only its kind, and the model another name.
     pub(crate) shares_only_line: bool,
     /// The model has all keys of the name.
@@ -152,6 +153,7 @@ impl Comparison<'_> {
             has_model_number: overlap.keys().any(Term::is_long_number)
                 && overlap.keys().any(|term| term.has_letters(2)),
             is_specific,
+            likeness: overlap.likeness(),
             shares_only_line: overlap.missing().next().is_none()
                 && overlap.name.has_own_kind()
                 && !overlap.has_model_number()

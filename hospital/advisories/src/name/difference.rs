@@ -3,9 +3,10 @@
 //! Terms that only one of them has are no evidence: people add and omit words. Both must state
 //! something, in the same place, that cannot be true of one product.
 
+use super::code::starts_order_number;
 use super::overlap::{Overlap, Side};
 use super::terms::Term;
-use super::vocabulary::{Role, are_exclusive, is_program};
+use super::vocabulary::{Role, are_exclusive, is_everyday, is_program};
 use crate::text::is_among;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,7 +93,12 @@ fn may_be_in_span(overlap: &Overlap<'_>) -> bool {
 /// Whether one has an order code where the other has a name or a short code. The text cannot show
 /// whether "Orbis QSXP572" is an "Orbis Premium" or an "Orbis M340".
 fn is_order_code(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool {
-    starts_order_code(overlap.name.terms, named) != starts_order_code(overlap.model.terms, typed)
+    let holds_for_one = |starts: fn(&[Term], &Term) -> bool| {
+        starts(overlap.name.terms, named) != starts(overlap.model.terms, typed)
+    };
+    // Plain numbers are compared by their lengths instead.
+    let has_letters = !named.is_number() && !typed.is_number();
+    (holds_for_one(starts_order_code) || (has_letters && holds_for_one(starts_order_number)))
         && !named.is_attached
         && !typed.is_attached
         && !overlap.has_model_number()
@@ -336,6 +342,14 @@ fn differs_in_line(overlap: &Overlap<'_>) -> bool {
         .name
         .own_key_from(0)
         .zip(overlap.model.own_key_from(0));
+    // "Lumera Edge" and "Tessel Edge"
+    let are_named = starts.is_some_and(|(named, typed)| named.is_proper(4) && typed.is_proper(4));
+    let mut shared = overlap.model.shared().filter(|term| term.is_distinctive());
+    if are_named && shared.next().is_some_and(|it| is_everyday(&it.text)) && shared.next().is_none()
+    {
+        return true;
+    }
+
     // Product lines of one vendor share numbers such as 2000, but hardly 723.
     let is_rare = |term: &Term| {
         term.is_proper(4)

@@ -20,6 +20,7 @@ pub(crate) use difference::Difference;
 pub(crate) use expand::{Form, Name, expand};
 pub use makers::Makers;
 pub(crate) use model::{Model, Naming};
+pub(crate) use overlap::Likeness;
 pub(crate) use terms::{Term, split};
 pub(crate) use vendor::Vendor;
 pub(crate) use vocabulary::Role;

@@ -1,6 +1,7 @@
 //! The model of a device as terms, with what its other fields and its product line add.
 
 use super::align::mask;
+use super::code::{abbreviates, has_only_order_numbers};
 use super::pattern::Pattern;
 use super::terms::{Term, append_optional, family_stem, split_name, stems};
 use super::vendor::Vendor;
@@ -9,6 +10,8 @@ use crate::text::{has_digit, is_among};
 
 /// A shorter name is within a model by chance.
 const SPELT_CHARS_MIN: usize = 4;
+/// A longer code is a name of its own.
+const MEMBER_CHARS_MAX: usize = 3;
 
 /// The terms of the model field, then those that it implies, those of the version field, and
 /// those of the vendor field. All but the first are optional.
@@ -22,6 +25,18 @@ pub(crate) struct Model {
     pub(crate) stems: Vec<u64>,
     /// The model field without gaps.
     joined: String,
+}
+
+/// How much a model says about which product it is, the least first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Naming {
+    /// Nothing, or a description: `Bedside monitor`.
+    Missing,
+    /// `866062`.
+    OrderNumber,
+    /// A member of a line, without the line: `E9`.
+    Member,
+    Name,
 }
 
 impl Model {
@@ -67,6 +82,27 @@ impl Model {
     /// The terms of the model field, and those that it implies.
     pub(crate) fn own_terms(&self) -> &[Term] {
         &self.terms[..self.implied_end]
+    }
+
+    pub(crate) fn naming(&self) -> Naming {
+        let keys = self.terms.iter().filter(|term| term.is_distinctive());
+        let length: usize = keys.map(|key| key.text.len()).sum();
+        let is_code =
+            matches!(self.own_terms(), [letter, number] if letter.is_key() && number.is_number());
+        if length == 0 {
+            Naming::Missing
+        } else if has_only_order_numbers(self.own_terms()) {
+            Naming::OrderNumber
+        } else if is_code && length <= MEMBER_CHARS_MAX {
+            Naming::Member
+        } else {
+            Naming::Name
+        }
+    }
+
+    /// Whether it is `name` with letters left out. `written` has the capitals of the name.
+    pub(crate) fn abbreviates(&self, name: &[Term], written: &str) -> bool {
+        abbreviates(self.own_terms(), name, written)
     }
 
     /// Whether the model field has the vendor's name and nothing else.

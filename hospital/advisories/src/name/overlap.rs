@@ -2,7 +2,7 @@
 
 use super::align::{Alignment, mask};
 use super::terms::Term;
-use super::vocabulary::{Role, is_grade};
+use super::vocabulary::{Role, is_everyday, is_grade};
 
 /// A name beside a model.
 pub(super) struct Overlap<'a> {
@@ -16,6 +16,17 @@ pub(super) struct Overlap<'a> {
 pub(super) struct Side<'a> {
     pub(super) terms: &'a [Term],
     pub(super) mask: u64,
+}
+
+/// How much the shared keys show by themselves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Likeness {
+    /// They are not spelt alike: initials, a similar word, or the number of a family.
+    Inferred,
+    /// One everyday word, a few letters, or a round number.
+    Ordinary,
+    /// A rare word, a code, or several keys.
+    Significant,
 }
 
 impl<'a> Overlap<'a> {
@@ -68,6 +79,22 @@ impl<'a> Overlap<'a> {
             });
             term.is_key() && (term.is_long_number() || (term.is_number() && has_prefix))
         })
+    }
+
+    pub(super) fn likeness(&self) -> Likeness {
+        let typed: String = self.model.shared().map(|term| &*term.text).collect();
+        let is_typed = |key: &&Term| key.pattern.is_some() || typed.contains(&key.text);
+        let keys = self.name.shared().filter(|term| term.is_key());
+        let spelt: Vec<&Term> = keys.filter(is_typed).collect();
+        let is_rare = |key: &Term| {
+            (key.is_long_number() && !key.text.ends_with("00"))
+                || (key.is_proper(3) && !is_everyday(&key.text))
+        };
+        match spelt[..] {
+            [] => Likeness::Inferred,
+            [only] if !is_rare(only) => Likeness::Ordinary,
+            _ => Likeness::Significant,
+        }
     }
 
     /// Whether the missing keys all come before the shared ones, as the name of a line does.

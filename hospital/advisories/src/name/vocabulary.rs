@@ -20,7 +20,7 @@ pub(crate) enum Role {
 }
 
 const FILLERS: &str = "\
-    the and or of for with by in on only including model models number no part series family \
+    the and or of for with by in on only including model models number no part ref pn series family \
     system systems device devices product products software firmware hardware platform solution \
     solutions medical health healthcare patient clinical hospital unit units module modules \
     machine \
@@ -60,13 +60,9 @@ const GRADES: &str = "compact modular micro basic advanced professional  standar
 const COMMON_ENDINGS: &str = "meter metry scope scopy graphy ology lyzer lyser illator fuge \
                               monitor pumpe modul gerat zentrale";
 
-static COMMON: LazyLock<HashSet<&str>> = LazyLock::new(|| {
-    let lines = include_str!("common_words.txt").lines();
-    lines
-        .filter(|line| !line.starts_with('#'))
-        .flat_map(str::split_whitespace)
-        .collect()
-});
+static COMMON: LazyLock<HashSet<&str>> = LazyLock::new(|| listed(include_str!("common_words.txt")));
+static EVERYDAY: LazyLock<HashSet<&str>> =
+    LazyLock::new(|| listed(include_str!("everyday_words.txt")));
 static ORDINARY_SET: LazyLock<HashSet<&str>> =
     LazyLock::new(|| ORDINARY.split(' ').chain(GRADES.split(' ')).collect());
 static LINES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
@@ -126,6 +122,11 @@ pub(super) fn is_common(term: &str) -> bool {
                 .any(|ending| term.ends_with(ending)))
 }
 
+/// Whether prose and the names of unrelated products have it too.
+pub(super) fn is_everyday(term: &str) -> bool {
+    EVERYDAY.contains(term) || is_ordinary(term)
+}
+
 pub(super) fn is_grade(term: &str) -> bool {
     is_among(term, GRADES)
 }
@@ -158,4 +159,9 @@ pub(super) fn are_exclusive(one: &str, other: &str) -> bool {
 /// The terms that a product line implies.
 pub(super) fn implied_by(term: &str) -> Option<&'static str> {
     LINES.get(term).copied()
+}
+
+fn listed(file: &str) -> HashSet<&str> {
+    let lines = file.lines().filter(|line| !line.starts_with('#'));
+    lines.flat_map(str::split_whitespace).collect()
 }

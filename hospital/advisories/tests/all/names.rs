@@ -409,12 +409,12 @@ fn a_version_in_the_range_confirms_a_likely_name_and_no_other() {
 }
 
 #[test]
-fn a_version_in_the_range_confirms_the_model_of_an_unknown_vendor() {
+fn the_product_of_an_unrelated_vendor_is_a_question_at_most() {
     let entries = [("Lumera", "<2.0"), ("QFIX", "<2.0")];
     let catalog = catalog(&[&advisory("Philips", &entries, "")]);
     let table = "
-        Quintara | Lumera; Phi Lips QFIX | QFIX; QX15 QFIX | Orbis
-        Stryker  | Lumera | Lumera Bed | Lumera CT660
+        Quintara | Phi Lips QFIX | Lumera; QFIX; QX15 QFIX | Orbis
+        Stryker  |               | Lumera; Lumera Bed      | Lumera CT660
     ";
     check_table(table, |vendor, model| {
         catalog
@@ -540,7 +540,7 @@ fn only_a_plain_denial_clears_and_a_reservation_asks() {
 #[test]
 fn a_code_under_another_vendor_is_a_question_despite_an_edition() {
     let catalog = catalog(&[&advisory(VENDOR, &[("QBL90 FLEX", "<3.5")], "")]);
-    let table = "Halden | QBL90 FLEX PLUS | QBL90 | QBL80";
+    let table = "Halden | | QBL90 FLEX PLUS; QBL90 | QBL80";
     check_table(table, |vendor, model| {
         let answers = catalog.check(&device(vendor, model, "3.4"), Scope::All);
         answers.into_iter().next().unwrap()

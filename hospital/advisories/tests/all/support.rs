@@ -61,6 +61,7 @@ pub(crate) fn device(vendor: &str, model: &str, version: &str) -> Product {
         vendor,
         model,
         version,
+        ..Product::default()
     }
 }
 

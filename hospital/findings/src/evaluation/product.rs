@@ -47,6 +47,7 @@ fn of_class<'a>(row: &'a Row, class: Option<&'a Class>) -> impl Iterator<Item = 
             model: model.to_owned(),
             version: version.to_owned(),
             other_names: row.other_names(),
+            operating_system: row.own_or_of_model(Field::OperatingSystem).to_owned(),
         })
 }
 
@@ -60,6 +61,7 @@ pub(super) fn of_images(row: &Row) -> Option<Product> {
         model: first.model.clone(),
         version: row.declared.get(Field::SoftwareVersion).to_owned(),
         other_names: Vec::new(),
+        operating_system: row.own_or_of_model(Field::OperatingSystem).to_owned(),
     })
 }
 

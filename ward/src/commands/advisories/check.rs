@@ -33,6 +33,9 @@ pub(crate) struct CheckArguments {
     /// Its software version, such as 3.06 or "Rev. B".
     #[arg(long = "version", value_name = "VERSION", requires = "model")]
     software_version: Option<String>,
+    /// Its operating system, such as "Windows XP".
+    #[arg(long, value_name = "SYSTEM", requires = "model")]
+    operating_system: Option<String>,
     /// Answer for every advisory, also those of other vendors.
     #[arg(long, requires = "model")]
     all: bool,
@@ -80,6 +83,7 @@ pub(super) fn run(format: Format, arguments: CheckArguments) -> Result<(), Failu
         model,
         other_names: arguments.other_name,
         version: arguments.software_version.unwrap_or_default(),
+        operating_system: arguments.operating_system.unwrap_or_default(),
     };
     let is_all = arguments.all || !arguments.file.iter().any(|path| path.is_dir());
     let mut assessments = catalog.check(&product, if is_all { Scope::All } else { Scope::Vendor });
