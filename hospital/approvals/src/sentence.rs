@@ -143,6 +143,9 @@ fn of_decision(decision: &Decision) -> String {
         }
         Outcome::Affected => format!("record that {title:?} affects {devices}"),
         Outcome::NotAffected => format!("record that {title:?} does not affect {devices}"),
+        Outcome::AnotherProduct => {
+            format!("record that {title:?} is about another product than {devices}")
+        }
         Outcome::Withdrawn => format!("withdraw the decision about {title:?} on {devices}"),
     }
 }
@@ -154,6 +157,7 @@ fn of_target(target: &Target) -> String {
         Who::Model { vendor, model } => format!("all present and later {vendor} {model}"),
     };
     match &*target.version {
+        "" if target.match_digest.is_some() => format!("{devices} (all versions)"),
         "" => devices,
         version => format!("{devices} (version {version})"),
     }

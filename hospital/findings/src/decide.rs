@@ -29,7 +29,8 @@ pub struct Choice {
     pub scope: Scope,
 }
 
-/// The devices of a decision. Each is bound to the software version that it has now.
+/// The devices of a decision. Each is bound to the software version that it has now, except
+/// by the answer "another product".
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
     /// An acceptance: the open devices, or else the accepted ones. An answer to a question: all
@@ -76,19 +77,19 @@ pub async fn decide(client: &Client, finding: &Finding, choice: &Choice) -> Resu
     };
     let mut by_rule = BTreeMap::<_, BTreeSet<_>>::new();
     for occurrence in &chosen {
-        let member = (&occurrence.version, who(finding, choice, occurrence));
+        let member = target(finding, choice, occurrence);
         let rule = rule(finding, choice, occurrence);
         by_rule.entry(rule).or_default().insert(member);
     }
     let mut members = by_rule.values().flatten();
-    let applies_to_later_devices = members.any(|(_, who)| !matches!(who, Who::Devices(_)));
+    let applies_to_later_devices = members.any(|it| !matches!(it.who, Who::Devices(_)));
     let mut documents = Vec::new();
     for (rule, members) in by_rule {
         let members = Vec::from_iter(members);
-        let document = |members: &[(&String, Who)]| Decision {
+        let document = |members: &[Target]| Decision {
             owner: owner.clone(),
             rule: rule.to_owned(),
-            targets: targets(members),
+            targets: joined(members),
             ..document(finding, choice)
         };
         documents.extend(write(client, DocumentKind::Decision, &members, document).await?);
@@ -127,12 +128,19 @@ fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
     check_length("reason", &choice.reason, TEXT_BYTES_MAX)?;
     check_length("owner", &choice.owner, NAME_BYTES_MAX)?;
     let is_acceptance = choice.outcome == Outcome::Accepted;
+    let is_another_product = choice.outcome == Outcome::AnotherProduct;
+    let lacks_digest =
+        |on: &Occurrence| !on.is(FindingState::Resolved) && on.match_digest.is_empty();
     let problem = if choice.reason.trim().is_empty() {
         "a decision needs a reason"
     } else if is_acceptance && (choice.until_ms <= now_ms || timestamp(choice.until_ms).is_none()) {
         "an acceptance needs an end in the future, such as 90d"
     } else if choice.outcome == Outcome::Affected && finding.rule != QUESTION {
         "this finding is no question; only a question can be answered with `affected`"
+    } else if is_another_product && finding.rule != QUESTION {
+        "this finding is no question; only a question can be answered with `another-product`"
+    } else if is_another_product && finding.occurrences.iter().any(lacks_digest) {
+        "this question is from an older collector; upgrade it, or answer with `not-affected`"
     } else if choice.outcome == Outcome::NotAffected && finding.advisory.is_none() {
         "this finding is not about an advisory; remove its cause, or accept it until a date"
     } else {
@@ -200,6 +208,24 @@ fn rule<'a>(finding: &'a Finding, choice: &Choice, on: &Occurrence) -> &'a str {
     }
 }
 
+/// The answer "another product" is given and withdrawn for all versions.
+pub(crate) fn target(finding: &Finding, choice: &Choice, on: &Occurrence) -> Target {
+    let is_for_all_versions = match choice.outcome {
+        Outcome::AnotherProduct => true,
+        Outcome::Withdrawn => on
+            .decision
+            .iter()
+            .any(|it| Outcome::AnotherProduct.is_of(it)),
+        Outcome::Accepted | Outcome::Affected | Outcome::NotAffected => false,
+    };
+    let version = if is_for_all_versions { "" } else { &on.version };
+    Target {
+        version: version.to_owned(),
+        match_digest: is_for_all_versions.then(|| on.match_digest.clone()),
+        who: who(finding, choice, on),
+    }
+}
+
 fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
     let is_for_class = match (&choice.scope, choice.outcome) {
         (Scope::Devices(_), _) | (Scope::Finding, Outcome::Accepted) => false,
@@ -208,7 +234,9 @@ fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
             !on.version.is_empty() && (*scope == Scope::Class || finding.rule == QUESTION)
         }
         (Scope::Finding, Outcome::Withdrawn) => on.decision.iter().any(|it| it.is_for_class),
-        (Scope::Class, Outcome::Accepted | Outcome::Withdrawn) => true,
+        (Scope::Class, Outcome::Accepted | Outcome::Withdrawn) | (_, Outcome::AnotherProduct) => {
+            true
+        }
     };
     if is_for_class && !on.model.is_empty() {
         let vendor = on.vendor.clone();
@@ -222,16 +250,15 @@ fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
 }
 
 /// Joins the single devices of one version, which are next to each other.
-fn targets(members: &[(&String, Who)]) -> Vec<Target> {
+fn joined(members: &[Target]) -> Vec<Target> {
     let mut targets = Vec::<Target>::new();
-    for (version, who) in members {
-        let last = targets.last_mut().filter(|it| it.version == **version);
-        match (last.map(|it| &mut it.who), who) {
+    for member in members {
+        let last = targets.last_mut().filter(|last| {
+            last.version == member.version && last.match_digest == member.match_digest
+        });
+        match (last.map(|it| &mut it.who), &member.who) {
             (Some(Who::Devices(all)), Who::Devices(more)) => all.extend_from_slice(more),
-            _ => targets.push(Target {
-                version: (*version).clone(),
-                who: who.clone(),
-            }),
+            _ => targets.push(member.clone()),
         }
     }
     targets

@@ -31,15 +31,20 @@ pub enum Outcome {
     /// The answer to a question: the advisory affects the devices.
     Affected,
     NotAffected,
+    /// The answer to a question: the advisory is not about this model, whatever its version.
+    AnotherProduct,
     /// Earlier decisions no longer apply.
     Withdrawn,
 }
 
-/// Devices with one software version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Devices with one software version, or with any.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Target {
     /// The version; empty for devices whose version is not known.
     pub version: String,
+    /// In place of the version: the digest of the advisory and of the model's names (ADR 0104).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub match_digest: Option<String>,
     #[serde(flatten)]
     pub who: Who,
 }
@@ -77,6 +82,7 @@ impl Outcome {
             Self::Accepted => "accepted",
             Self::Affected => "affected",
             Self::NotAffected => "not_affected",
+            Self::AnotherProduct => "another_product",
             Self::Withdrawn => "withdrawn",
         }
     }

@@ -17,10 +17,17 @@ pub struct Decisions {
     latest: HashMap<String, HashMap<String, HashMap<Key, usize>>>,
 }
 
-/// Devices, and their version in its normal form.
-type Key = (Member, String);
+type Key = (Member, Binding);
 
-#[derive(Debug, PartialEq, Eq, Hash)]
+/// What must stay the same for a decision to apply.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+enum Binding {
+    /// In its normal form.
+    Version(String),
+    MatchDigest(String),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Member {
     Device(String),
     Class(String),
@@ -42,8 +49,12 @@ impl Decisions {
                     Who::Class(fingerprint) => vec![Member::Class(fingerprint.clone())],
                     Who::Model { vendor, model } => vec![Member::model(vendor, model)],
                 };
+                let binding = match &target.match_digest {
+                    Some(digest) => Binding::MatchDigest(digest.clone()),
+                    None => Binding::Version(normal_version(&target.version)),
+                };
                 for member in members {
-                    targets.insert((member, normal_version(&target.version)), position);
+                    targets.insert((member, binding.clone()), position);
                 }
             }
         }
@@ -55,7 +66,14 @@ impl Decisions {
     #[must_use]
     pub fn latest(&self, rule: &str, subject: &str, on: &Occurrence) -> Option<DecisionInForce> {
         let targets = self.latest.get(rule)?.get(subject)?;
-        let find = |member| targets.get(&(member, normal_version(&on.version))).copied();
+        let bindings = [
+            Binding::Version(normal_version(&on.version)),
+            Binding::MatchDigest(on.match_digest.clone()),
+        ];
+        let find = |member: Member| {
+            let keys = bindings.iter().map(|it| (member.clone(), it.clone()));
+            keys.filter_map(|key| targets.get(&key).copied()).max()
+        };
         let own = find(Member::Device(on.device_id.clone()));
         let own = own.filter(|at| self.all[*at].stored.written_ms >= on.enrolled_ms);
         let class = find(match &*on.model {
@@ -73,7 +91,8 @@ impl Decisions {
         let mut ids = on.vulnerability_ids.iter();
         let applies = match decision.outcome {
             Outcome::Withdrawn => false,
-            Outcome::Affected => true,
+            // A further vulnerability changes the digest to which "another product" is bound.
+            Outcome::Affected | Outcome::AnotherProduct => true,
             Outcome::Accepted | Outcome::NotAffected => {
                 ids.all(|id| decision.vulnerabilities.contains(id))
             }

@@ -179,7 +179,27 @@ fn a_changed_version_reopens_its_acceptance_and_nothing_else() {
     json_of(&stack, "finding reopen F-3 --reason mistake");
     enroll(&stack, "mon-4", "Vitalux", "autumn");
     assert!(states(&stack)[2..].iter().all(|it| it.ends_with(" open")));
+    answers_several_for_all_versions(&stack);
     refuses_ends_by_a_wrong_clock(&mut stack);
+}
+
+fn answers_several_for_all_versions(stack: &Stack) {
+    // F-1 is no question, which does not prevent the answer to F-3.
+    let answered = run(
+        stack,
+        "finding answer F-1,F-3 another-product --reason relay",
+    );
+    let messages = String::from_utf8_lossy(&answered.stderr);
+    assert!(!answered.status.success());
+    assert!(
+        messages.contains("F-1: this finding is no question"),
+        "{messages}"
+    );
+
+    enroll(stack, "mon-5", "Vitalux", "winter");
+    assert!(states(stack).contains(&"F-4 mon-5 not_affected".to_owned()));
+    json_of(stack, "finding reopen F-4 --reason mistake");
+    assert!(states(stack)[2..].iter().all(|it| it.ends_with(" open")));
 }
 
 /// Only the verbs get the wrong clock, since `ward up` runs already.

@@ -10,7 +10,18 @@ import { note } from "./labels.js";
 import { pageQuery } from "./lists.js";
 import { QUESTION, findingTitle, rating } from "./ratings.js";
 
-const ACTIONS = { accepted: "Accept the risk", not_affected: "Not affected" };
+const ACTIONS = {
+  accepted: "Accept the risk",
+  not_affected: "Not affected",
+  another_product: "Another product",
+};
+
+/** To what else the answer to a question applies. */
+/** @type {Record<string, string>} */
+const ALSO = {
+  not_affected: ", and to later devices of the same model and version",
+  another_product: ", and to all devices of the same model, in any version",
+};
 
 /**
  * @param {URLSearchParams} parameters Of the list.
@@ -109,8 +120,10 @@ function outcomeField(fields, onChange) {
  */
 function appliesTo(action, data) {
   const { number, rule } = data.finding;
-  const isAnswer = rule === QUESTION && action === "not_affected";
-  const later = isAnswer ? ", and to later devices of the same model and version" : "";
+  if (action === "another_product" && rule !== QUESTION) {
+    return [note("warn", `F-${number} is no question, so it cannot get this answer.`)];
+  }
+  const later = rule === QUESTION ? (ALSO[action] ?? "") : "";
   const lines = productLines({ action, data, selected: [] }, "finding");
   const text = `For F-${number} it applies to these${later}:`;
   return [h("p", {}, text), h("ul", { class: "products" }, lines)];

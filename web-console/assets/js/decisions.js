@@ -25,6 +25,10 @@ export const waitingDecisions = new Map();
 const ACTIONS = {
   affected: ["Affected", "The question becomes a finding of this advisory."],
   not_affected: ["Not affected", "It opens again on a device whose version changes."],
+  another_product: [
+    "Another product",
+    "It holds for all versions, and opens again when the model or the advisory changes.",
+  ],
   accepted: ["Accept", "It opens again after the last day, or on a device whose version changes."],
   patch: [
     "Set patch state",
@@ -48,6 +52,7 @@ export function offeredActions({ finding, groups, buttons }) {
   const isOffered = {
     affected: finding.rule === QUESTION,
     not_affected: !!finding.advisory && finding.state !== "not_affected",
+    another_product: finding.rule === QUESTION && finding.state !== "not_affected",
     accepted: true,
     patch: finding.rule === "advisory",
     withdrawn: true,
@@ -133,10 +138,12 @@ function scopeField({ action, data, selected, values }) {
   const all = targets(action, data.groups).reduce((sum, it) => sum + it.count, 0);
   const devices = count(all, "device");
   const isAnswer = data.finding.rule === QUESTION && action.endsWith("affected");
-  const isForModel = isAnswer && data.groups.every((it) => it.version);
+  const isForAllVersions = action === "another_product";
+  const isForModel = isForAllVersions || (isAnswer && data.groups.every((it) => it.version));
+  const others = isForAllVersions ? "all of this model" : "later ones of this model and version";
   const scopes = [
     ["devices", selected.length > 0 && `The selected: ${count(selected.length, "device")}`],
-    ["finding", isForModel ? `${devices}, and later ones of this model and version` : devices],
+    ["finding", isForModel ? `${devices}, and ${others}` : devices],
     [
       "class",
       action !== "patch" &&

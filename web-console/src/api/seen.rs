@@ -13,7 +13,8 @@ pub(super) fn of_device(finding: &Finding, on: &Occurrence) -> String {
     let device = (&on.device_id, on.enrolled_ms, &on.fingerprint);
     let product = (&on.vendor, &on.model, &on.version, &on.vulnerability_ids);
     let decided = (&on.state, &on.decision, &on.patch);
-    let all = json!([finding.rule, finding.subject, device, product, decided]);
+    let about = (&finding.rule, &finding.subject, &on.match_digest);
+    let all = json!([about, device, product, decided]);
     encode(&all.to_string())
 }
 

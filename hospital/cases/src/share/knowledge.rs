@@ -185,7 +185,8 @@ pub(super) fn questions(site: &Site) -> BTreeMap<Key, Vec<(&Finding, &Occurrence
 fn is_affected(on: &Occurrence) -> Option<bool> {
     let outcome = on.decision.as_ref()?.outcome.as_str();
     let is_affected = outcome == Outcome::Affected.as_str();
-    (is_affected || outcome == Outcome::NotAffected.as_str()).then_some(is_affected)
+    let clearing = [Outcome::NotAffected, Outcome::AnotherProduct].map(Outcome::as_str);
+    (is_affected || clearing.contains(&outcome)).then_some(is_affected)
 }
 
 /// An answer leaves only if it is the same for all devices of the model and version.

@@ -72,6 +72,8 @@ pub(crate) struct AdvisoryDetection {
     pub(crate) patch: PatchState,
     pub(crate) unfixed: Vec<String>,
     pub(crate) is_question: bool,
+    /// Of a question: what the answer "another product" is bound to.
+    pub(crate) match_digest: String,
     /// The answer that has turned a question into a finding.
     pub(crate) answer: Option<DecisionInForce>,
 }

@@ -13,6 +13,7 @@ use common::time::DAY_MS;
 use inventory::{Field, Peer, Row, Snapshot, State, Stored};
 use serde_json::json;
 
+use crate::decide::{Choice, Scope, target};
 use crate::decision::{Decision, Outcome, Target, Who};
 use crate::evaluation::detection::{Controls, Input};
 use crate::evaluation::evaluate::evaluate;
@@ -101,6 +102,32 @@ impl Site {
 
     /// Decides about a finding as it is now; an acceptance lasts 30 days.
     pub fn decide(&mut self, number: u64, outcome: Outcome, who: Who, version: &str) {
+        let target = Target {
+            version: version.to_owned(),
+            match_digest: None,
+            who,
+        };
+        self.store(number, outcome, vec![target]);
+    }
+
+    /// The same for all devices of the finding, with the targets that the tool would write.
+    pub fn answer(&mut self, number: u64, outcome: Outcome) {
+        let choice = Choice {
+            outcome,
+            until_ms: 0,
+            owner: String::new(),
+            reason: String::new(),
+            scope: Scope::Finding,
+        };
+        let entry = &self.register.entries[&number];
+        let occurrences = entry.occurrences.values();
+        let targets = occurrences
+            .map(|on| target(&entry.finding, &choice, on))
+            .collect();
+        self.store(number, outcome, targets);
+    }
+
+    fn store(&mut self, number: u64, outcome: Outcome, targets: Vec<Target>) {
         self.elapsed_ms += 1;
         let finding = &self.register.entries[&number].finding;
         let until = common::time::timestamp(self.now_ms() + 30 * DAY_MS);
@@ -114,10 +141,7 @@ impl Site {
             rule: finding.rule.clone(),
             subject: finding.decision_subject().to_owned(),
             vulnerabilities: known.iter().map(|it| it.id.clone()).collect(),
-            targets: vec![Target {
-                version: version.to_owned(),
-                who,
-            }],
+            targets,
         };
         let stored = Stored {
             value,

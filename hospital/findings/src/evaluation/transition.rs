@@ -88,6 +88,7 @@ fn state_of(decision: Option<&DecisionInForce>) -> FindingState {
     match decision {
         Some(it) if Outcome::Accepted.is_of(it) => FindingState::Accepted,
         Some(it) if Outcome::NotAffected.is_of(it) => FindingState::NotAffected,
+        Some(it) if Outcome::AnotherProduct.is_of(it) => FindingState::NotAffected,
         Some(_) | None => FindingState::Open,
     }
 }
@@ -119,6 +120,10 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
             let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
             Some((ChangeKind::Accepted, text))
         }
+        FindingState::NotAffected if Outcome::AnotherProduct.is_of(decision) => Some((
+            ChangeKind::NotAffected,
+            format!("Another product, says {author}: {reason}"),
+        )),
         FindingState::NotAffected => Some((
             ChangeKind::NotAffected,
             format!("Not affected, says {author}: {reason}"),
@@ -129,7 +134,11 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
 
 fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<DecisionInForce>) -> Step {
     let mut ids = occurrence.vulnerability_ids.iter();
-    let text = if !same_version(&former.version, &occurrence.version) {
+    let mut decisions = former.decision.iter();
+    let was_another_product = decisions.any(|it| Outcome::AnotherProduct.is_of(it));
+    let text = if was_another_product && former.match_digest != occurrence.match_digest {
+        "The advisory or a name of the model has changed since the answer.".to_owned()
+    } else if !same_version(&former.version, &occurrence.version) {
         let before = &former.version;
         let after = &occurrence.version;
         format!("The version has changed from \"{before}\" to \"{after}\" since the decision.")

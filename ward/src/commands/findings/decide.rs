@@ -11,17 +11,24 @@ use findings::{Choice, Decided, Findings, Outcome, Scope, decide, end_of_accepta
 use kms_client::Client;
 use sys::terminal::visible_value;
 
-use super::values::FindingNumber;
+use super::values::{FindingNumber, FindingNumbers};
 use crate::duration::span;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
 use crate::time::{Period, TypedTime, local};
 
-/// Which finding, for which devices, and why.
+/// A withdrawal.
 #[derive(Args, Debug)]
 pub(crate) struct ReopenArguments {
     #[command(flatten)]
     finding: FindingNumber,
+    #[command(flatten)]
+    common: DecisionArguments,
+}
+
+/// For which devices, and why.
+#[derive(Args, Debug)]
+struct DecisionArguments {
     /// Why; stored with the decision.
     #[arg(long, value_name = "WHY")]
     reason: String,
@@ -42,7 +49,9 @@ pub(crate) struct ReopenArguments {
 #[derive(Args, Debug)]
 pub(crate) struct AcceptArguments {
     #[command(flatten)]
-    common: ReopenArguments,
+    finding: FindingNumber,
+    #[command(flatten)]
+    common: DecisionArguments,
     /// When it ends: 90d, or 2027-03-31, which includes that day.
     #[arg(long, value_name = "DURATION|DATE", alias = "for")]
     until: End,
@@ -54,8 +63,11 @@ pub(crate) struct AcceptArguments {
 /// An answer.
 #[derive(Args, Debug)]
 pub(crate) struct AnswerArguments {
+    /// Such as F-7, or several: F-7,F-8,F-12.
+    #[arg(value_name = "FINDING")]
+    findings: FindingNumbers,
     #[command(flatten)]
-    common: ReopenArguments,
+    common: DecisionArguments,
     /// Whether the advisory affects the devices.
     #[arg(value_name = "ANSWER")]
     answer: Answer,
@@ -73,6 +85,8 @@ enum Answer {
     Affected,
     #[value(aliases = ["no", "not_affected"])]
     NotAffected,
+    #[value(alias = "another_product")]
+    AnotherProduct,
 }
 
 /// Stores the decision, and has the collector apply it.
@@ -101,32 +115,68 @@ pub(super) async fn run(
     print(format, &decided)
 }
 
-impl ReopenArguments {
-    pub(super) fn entered(self) -> (u64, Choice) {
-        self.with(Outcome::Withdrawn)
+/// Each finding gets a decision of its own. All are tried, so that all can be approved at once.
+pub(super) async fn answer(
+    client: &Client,
+    format: Format,
+    arguments: AnswerArguments,
+) -> Result<(), Failure> {
+    let FindingNumbers(numbers) = arguments.findings;
+    let choice = arguments.common.with(match arguments.answer {
+        Answer::Affected => Outcome::Affected,
+        Answer::NotAffected => Outcome::NotAffected,
+        Answer::AnotherProduct => Outcome::AnotherProduct,
+    });
+    if let [number] = numbers[..] {
+        return run(client, format, (number, choice)).await;
     }
 
-    fn with(self, outcome: Outcome) -> (u64, Choice) {
+    let mut unanswered = Vec::new();
+    let mut first_reason = None;
+    for number in numbers {
+        if let Err(failure) = run(client, format, (number, choice.clone())).await {
+            print_note(format_args!("F-{number}: {}", failure.sentence()));
+            unanswered.push(format!("F-{number}"));
+            first_reason.get_or_insert_with(|| failure.reason().clone());
+        }
+    }
+    let Some(reason) = first_reason else {
+        return Ok(());
+    };
+    let sentence = format!(
+        "not answered, for the reasons above: {}",
+        unanswered.join(",")
+    );
+    Err(Failure::new(reason, sentence))
+}
+
+impl ReopenArguments {
+    pub(super) fn entered(self) -> (u64, Choice) {
+        (self.finding.number, self.common.with(Outcome::Withdrawn))
+    }
+}
+
+impl DecisionArguments {
+    fn with(self, outcome: Outcome) -> Choice {
         let scope = match (self.class, self.device.is_empty()) {
             (true, _) => Scope::Class,
             (false, true) => Scope::Finding,
             (false, false) => Scope::Devices(self.device),
         };
-        let choice = Choice {
+        Choice {
             outcome,
             until_ms: 0,
             owner: String::new(),
             reason: self.reason,
             scope,
-        };
-        (self.finding.number, choice)
+        }
     }
 }
 
 impl AcceptArguments {
     pub(super) fn entered(self) -> Result<(u64, Choice), Failure> {
         let now_ms = sys::clock::wall_ms();
-        let (number, mut choice) = self.common.with(Outcome::Accepted);
+        let mut choice = self.common.with(Outcome::Accepted);
         choice.owner = self.owner.unwrap_or_default();
         choice.until_ms = match &self.until {
             End::After(period) => end_of_acceptance(now_ms, *period),
@@ -140,16 +190,7 @@ impl AcceptArguments {
                 }
             }
         };
-        Ok((number, choice))
-    }
-}
-
-impl AnswerArguments {
-    pub(super) fn entered(self) -> (u64, Choice) {
-        self.common.with(match self.answer {
-            Answer::Affected => Outcome::Affected,
-            Answer::NotAffected => Outcome::NotAffected,
-        })
+        Ok((self.finding.number, choice))
     }
 }
 
@@ -176,15 +217,20 @@ impl Output for Decided {
             }
             Outcome::Affected => "is answered: the advisory affects".to_owned(),
             Outcome::NotAffected => "is answered: the advisory does not affect".to_owned(),
+            Outcome::AnotherProduct => {
+                "is answered: another product, in any version, on".to_owned()
+            }
             Outcome::Withdrawn => "has no decision any more on".to_owned(),
         };
         let ids = &self.devices;
         let count = counted(ids.len() as u64, "device");
         let ids = first_of(ids, 5);
-        let later = if self.applies_to_later_devices {
-            "; also later ones of the same kind and version"
-        } else {
+        let later = if !self.applies_to_later_devices {
             ""
+        } else if self.outcome == Outcome::AnotherProduct {
+            "; also later ones of the same kind"
+        } else {
+            "; also later ones of the same kind and version"
         };
         format!("{} {what} {count}: {ids}{later}\n", self.finding)
     }

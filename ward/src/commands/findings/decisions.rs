@@ -84,6 +84,7 @@ fn target(target: &Target) -> String {
         Who::Model { vendor, model } => format!("every {}", phrases::make(vendor, model)),
     };
     match &*target.version {
+        "" if target.match_digest.is_some() => format!("{who} with any version"),
         "" => who,
         version => format!("{who} with {version}"),
     }

@@ -35,6 +35,7 @@ pub(crate) enum FindingVerb {
     /// Say whether an advisory affects the devices of a finding.
     ///
     /// The answer to a question applies to every device of that model and version, later ones too.
+    /// The answer another-product applies to all versions, until the model or the advisory changes.
     Answer(AnswerArguments),
     /// Withdraw an acceptance or an answer.
     Reopen(ReopenArguments),
@@ -64,7 +65,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: FindingVerb) -> Result<(),
         }
         FindingVerb::Show(which) => show::run(&collector().await?, format, which.number).await,
         FindingVerb::Accept(arguments) => decide::run(client, format, arguments.entered()?).await,
-        FindingVerb::Answer(arguments) => decide::run(client, format, arguments.entered()).await,
+        FindingVerb::Answer(arguments) => decide::answer(client, format, arguments).await,
         FindingVerb::Reopen(arguments) => decide::run(client, format, arguments.entered()).await,
         FindingVerb::History(arguments) => {
             history::run(&collector().await?, format, arguments).await

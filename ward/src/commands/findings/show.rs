@@ -71,7 +71,8 @@ impl Output for FindingView {
         if finding.state() == Some(FindingState::Open) {
             text += &match &*finding.rule {
                 QUESTION => format!(
-                    "To answer: ward finding answer {id} affected|not-affected --reason …\n"
+                    "To answer: ward finding answer {id} affected|not-affected|another-product \
+                     --reason …\n"
                 ),
                 _ => format!("To accept it: ward finding accept {id} --until 90d --reason …\n"),
             };

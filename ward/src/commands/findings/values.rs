@@ -1,5 +1,7 @@
 //! How findings are typed and shown, in all their commands.
 
+use std::str::FromStr;
+
 use clap::Args;
 use collector_api::finding::{QUESTION, parse_number};
 use collector_api::v1::Finding;
@@ -14,6 +16,19 @@ pub(crate) struct FindingNumber {
     /// Such as F-31.
     #[arg(value_name = "FINDING", value_parser = number)]
     pub(super) number: u64,
+}
+
+/// One finding, or several with commas between them.
+#[derive(Clone, Debug)]
+pub(super) struct FindingNumbers(pub(super) Vec<u64>);
+
+impl FromStr for FindingNumbers {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let numbers = text.split(',').map(|item| number(item.trim()));
+        numbers.collect::<Result<_, _>>().map(Self)
+    }
 }
 
 /// A finding in JSON: the contract's fields, and the id that people type.

@@ -203,3 +203,50 @@ fn the_history_says_what_has_resolved_a_finding() {
     ];
     assert_eq!(site.messages, expected);
 }
+
+/// The question F-1 about the pump a has the answer "another product".
+fn another_product() -> Site {
+    let mut site = Site::default();
+    site.advise("NV-1", "Dosimax", &[("CVE-2024-1001", 7.5)]);
+    site.enroll("a", "Dosimax", "autumn");
+    site.evaluate();
+    site.answer(1, Outcome::AnotherProduct);
+    assert_eq!(site.evaluate(), ["F-1 a not_affected"]);
+    site
+}
+
+#[test]
+fn another_product_is_answered_and_withdrawn_for_all_versions() {
+    let mut site = another_product();
+    site.enroll("b", "DOSIMAX", "");
+    assert_eq!(site.evaluate(), ["F-2 b opened", "F-2 b not_affected"]);
+    site.answer(2, Outcome::Withdrawn);
+    assert_eq!(site.evaluate(), ["F-1 a reopened", "F-2 b reopened"]);
+}
+
+#[test]
+fn another_product_lapses_when_the_advisory_or_the_model_changes() {
+    let mut site = another_product();
+    site.advise("NV-1", "Dosimax", &[("CVE-2024-1001", 7.5)]);
+    assert_eq!(site.evaluate(), ["F-1 a reopened"]);
+    assert!(site.messages[0].starts_with("The advisory or a name"));
+
+    let mut site = another_product();
+    site.row("a").declared.set(Field::OtherNames, "866062");
+    assert_eq!(site.evaluate(), ["F-1 a reopened"]);
+
+    let mut site = another_product();
+    site.row("a").declared.set(Field::Model, "Dosimax Pump");
+    assert_eq!(site.evaluate(), ["F-1 a resolved", "F-2 a opened"]);
+}
+
+#[test]
+fn another_product_hides_no_affected_device() {
+    let mut site = another_product();
+    site.decide(1, Outcome::Affected, model("Dosimax"), "spring");
+    site.answer(1, Outcome::AnotherProduct);
+    site.enroll("b", "Dosimax", "spring");
+    site.enroll("c", "Dosimax", "2.1");
+    site.evaluate();
+    assert_eq!(site.register.totals.affected_devices, 2);
+}

@@ -47,7 +47,7 @@ impl DecisionCounts {
             *match stored.value.outcome {
                 Outcome::Accepted => &mut counts.accepted,
                 Outcome::Affected => &mut counts.affected,
-                Outcome::NotAffected => &mut counts.not_affected,
+                Outcome::NotAffected | Outcome::AnotherProduct => &mut counts.not_affected,
                 Outcome::Withdrawn => &mut counts.withdrawn,
             } += 1;
         }
