@@ -20,10 +20,10 @@ pub(crate) enum Role {
 }
 
 const FILLERS: &str = "\
-    the and or of for with by in on only including model models number no part ref pn series family \
+    the and or of for with by in on only including model models number no part series family \
     system systems device devices product products software firmware hardware platform solution \
     solutions medical health healthcare patient clinical hospital unit units module modules \
-    machine \
+    machine ref pn \
     monitor monitors monitoring pump pumps infusion insulin lvp programmer recorder reader hub bed \
     beds icu medsurg ultrasound imaging scanner slice icd crtd cpap emr wifi worn home bedside \
     portable handheld removable resting electrocardiograph ecg ekg holter cardiac stress testing \
