@@ -31,6 +31,8 @@ pub(super) struct ExchangeTap {
 #[derive(Default)]
 struct ReportedKinds {
     hashes: Vec<u64>,
+    /// The last one that came again. Most flows repeat one kind, which then needs no hash.
+    repeated: Option<String>,
     expires_at: Option<Instant>,
 }
 
@@ -101,12 +103,18 @@ impl ReportedKinds {
         let now = sys::clock::monotonic();
         if self.expires_at.is_none_or(|end| end <= now) {
             self.hashes.clear();
+            self.repeated = None;
             self.expires_at = Some(now + SWEEP_INTERVAL);
         }
 
+        if self.repeated.as_deref() == Some(kind) || self.hashes.len() >= MESSAGE_KINDS_MAX {
+            return;
+        }
+
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(kind);
-        let is_due = self.hashes.len() < MESSAGE_KINDS_MAX && !self.hashes.contains(&hash);
-        if is_due && push(Observation::Kind(Arc::clone(flow), kind.into())) {
+        if self.hashes.contains(&hash) {
+            kind.clone_into(self.repeated.get_or_insert_default());
+        } else if push(Observation::Kind(Arc::clone(flow), kind.into())) {
             self.hashes.push(hash);
         }
     }
