@@ -1,14 +1,15 @@
 //! Follows the requests and answers of one direction of a flow, on the byte path. An accepted
-//! message costs two counters; only a new kind of message and a rejection enter the queue.
+//! message costs two counters; only rejections, and each kind once a second, enter the queue.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
 
 use protocols::exchange::{ExchangeEvent, ExchangeReader};
 
-use super::limits::{HELD_BYTES_MAX, MESSAGE_KINDS_MAX};
+use super::limits::{HELD_BYTES_MAX, MESSAGE_KINDS_MAX, SWEEP_INTERVAL};
 use super::observation::{FlowCounters, Observation};
 use super::queue::CURRENT;
 
@@ -23,6 +24,16 @@ pub(super) struct ExchangeTap {
     kinds: ReportedKinds,
     /// What the reader holds beyond a usual header.
     excess_bytes: usize,
+}
+
+/// The kinds that were reported lately. A flow may last for months, and the collector must learn
+/// that an unexpected kind recurs in it.
+#[derive(Default)]
+struct ReportedKinds {
+    hashes: Vec<u64>,
+    /// The last one that came again. Most flows repeat one kind, which then needs no hash.
+    repeated: Option<String>,
+    expires_at: Option<Instant>,
 }
 
 impl ExchangeTap {
@@ -87,15 +98,15 @@ impl Drop for ExchangeTap {
     }
 }
 
-#[derive(Default)]
-struct ReportedKinds {
-    hashes: Vec<u64>,
-    /// The last one that came again. Most flows repeat one kind, which then needs no hash.
-    repeated: Option<String>,
-}
-
 impl ReportedKinds {
     fn report(&mut self, flow: &Arc<FlowCounters>, kind: &str) {
+        let now = sys::clock::monotonic();
+        if self.expires_at.is_none_or(|end| end <= now) {
+            self.hashes.clear();
+            self.repeated = None;
+            self.expires_at = Some(now + SWEEP_INTERVAL);
+        }
+
         if self.repeated.as_deref() == Some(kind) || self.hashes.len() >= MESSAGE_KINDS_MAX {
             return;
         }

@@ -8,6 +8,7 @@ declare namespace collector {
     service: string;
     sentence: string;
     subject: string;
+    repeated_ms: number;
   }
   interface Answers {
     sent_ms: number;
@@ -149,6 +150,8 @@ declare namespace collector {
     rows_skipped: number;
     files: number;
     indicators: number | null;
+    support_dates: number;
+    other_records: number;
   }
   interface FileRemark {
     file: string;
@@ -208,6 +211,7 @@ declare namespace collector {
     unrated_devices: number;
     missing_sources: string[];
     stale_sources: string[];
+    unknown_system_devices: number | null;
   }
   interface FindingVulnerability {
     id: string;
@@ -428,6 +432,7 @@ declare namespace collector {
     main_version: string;
     stated_version: string;
     evidence: Evidence | null;
+    match_digest: string;
   }
   interface PatchStatus {
     state: string;

@@ -121,7 +121,7 @@ pub struct ReportResponse {
     pub store_lost_ms: u64,
 }
 /// When a conversation was last active. It is not logged, and not counted.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Activity {
     /// The conversation.
     #[prost(message, optional, tag = "1")]
@@ -132,6 +132,19 @@ pub struct Activity {
     /// Absent if the gateway is too old to read answers.
     #[prost(message, optional, tag = "3")]
     pub answers: ::core::option::Option<AnswerAges>,
+    /// The kinds of message that have passed. Gateways before 0.4.0 report none.
+    #[prost(message, repeated, tag = "4")]
+    pub kinds: ::prost::alloc::vec::Vec<KindAge>,
+}
+/// When a kind of message last passed in a conversation.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KindAge {
+    /// Such as `QRY^A19`.
+    #[prost(string, tag = "1")]
+    pub kind: ::prost::alloc::string::String,
+    /// How long before `now_ms`.
+    #[prost(uint64, tag = "2")]
+    pub age_ms: u64,
 }
 /// What an edge has seen of a conversation since its start. Each age is how long before `now_ms`
 /// something last happened, and is absent for never.
@@ -2040,6 +2053,9 @@ pub struct Alarm {
     /// The kind of message, the new value of a fact, or the measure of volume.
     #[prost(string, tag = "6")]
     pub subject: ::prost::alloc::string::String,
+    /// When it last recurred without becoming another alarm, or 0.
+    #[prost(uint64, tag = "7")]
+    pub repeated_ms: u64,
 }
 /// DICOM's equipment attributes. They describe an image's maker, which need not be its sender.
 /// Each is empty if it is unknown.
@@ -3439,6 +3455,10 @@ pub struct Occurrence {
     /// the wording of `why` may change.
     #[prost(message, optional, boxed, tag = "25")]
     pub evidence: ::core::option::Option<::prost::alloc::boxed::Box<Evidence>>,
+    /// With a question: a digest of the advisory and of all names of the model, but not of the
+    /// version. The answer `another_product` is bound to it.
+    #[prost(string, tag = "26")]
+    pub match_digest: ::prost::alloc::string::String,
 }
 /// What a rule has seen on one device or host. Each rule sets only the fields that concern it.
 #[derive(serde::Serialize)]
@@ -3486,7 +3506,7 @@ pub struct DecisionInForce {
     /// The name of its document in the cluster.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// `accepted`, `affected` or `not_affected`.
+    /// `accepted`, `affected`, `not_affected` or `another_product`.
     #[prost(string, tag = "2")]
     pub outcome: ::prost::alloc::string::String,
     /// When an acceptance ends.
@@ -3623,6 +3643,9 @@ pub struct FindingTotals {
     /// The gateways and tools that have stopped reporting; sentences for people.
     #[prost(string, repeated, tag = "15")]
     pub stale_sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Devices whose operating system is missing, unknown or unclear. Earlier versions do not count.
+    #[prost(uint64, optional, tag = "16")]
+    pub unknown_system_devices: ::core::option::Option<u64>,
 }
 /// One step in the history of a finding on one device.
 #[derive(serde::Serialize)]
@@ -4229,7 +4252,7 @@ pub struct Feed {
 #[derive(serde::Serialize)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FeedContent {
-    /// CSAF and OSV documents.
+    /// CSAF and OSV documents, and CVE records.
     #[prost(uint64, tag = "1")]
     pub advisories: u64,
     /// The date of the newest of them.
@@ -4253,6 +4276,12 @@ pub struct FeedContent {
     /// The values in STIX and MISP files, if there is such a file.
     #[prost(uint64, optional, tag = "8")]
     pub indicators: ::core::option::Option<u64>,
+    /// The releases of operating systems in files of endoflife.date.
+    #[prost(uint64, tag = "9")]
+    pub support_dates: u64,
+    /// The CVE records of a folder that name no maker of the inventory, and are not stored.
+    #[prost(uint64, tag = "10")]
+    pub other_records: u64,
 }
 /// Why a file is refused, or does not apply.
 #[derive(serde::Serialize)]
@@ -4293,6 +4322,10 @@ pub struct UploadFeedFilesRequest {
     /// The files.
     #[prost(message, repeated, tag = "3")]
     pub files: ::prost::alloc::vec::Vec<FeedFile>,
+    /// Numbers the requests for one folder from 1; of a folder, only the CVE records that name a maker
+    /// of the inventory are stored. With 0, all are.
+    #[prost(uint32, tag = "4")]
+    pub folder_part: u32,
 }
 /// What the files contain. It is stored, and is matched from now on.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4323,6 +4356,13 @@ pub struct FollowFolderRequest {
     /// All files of the folder, by name.
     #[prost(message, repeated, tag = "2")]
     pub files: ::prost::alloc::vec::Vec<FileHash>,
+    /// The absolute path of a folder with more than 1 000 files named `CVE-….json`, or empty. Such a
+    /// folder needs no upload, and `files` leaves those files out.
+    #[prost(string, tag = "3")]
+    pub origin: ::prost::alloc::string::String,
+    /// With `origin`: how many such files it has.
+    #[prost(uint64, tag = "4")]
+    pub record_files: u64,
 }
 /// Does not say why a folder is not followed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4481,6 +4521,9 @@ pub struct ListIndicatorsRequest {
     /// Whether they are only counted.
     #[prost(bool, tag = "3")]
     pub only_summary: bool,
+    /// If not empty: only these values. A collector before 0.4.0 ignores it.
+    #[prost(string, repeated, tag = "4")]
+    pub values: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A value that a STIX or MISP file lists.
 #[derive(serde::Serialize)]

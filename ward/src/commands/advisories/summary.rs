@@ -79,15 +79,25 @@ impl Summary {
         own.epss_ms = own.epss_ms.max(more.epss_ms);
         own.rows_taken += more.rows_taken;
         own.rows_skipped += more.rows_skipped;
+        own.support_dates += more.support_dates;
         own.files += more.files;
+        own.other_records += more.other_records;
         if let Some(count) = more.indicators {
             *own.indicators.get_or_insert(0) += count;
         }
         let skipped = remarks.iter().filter(|remark| remark.skipped).count() as u64;
         self.taken += more.files.saturating_sub(skipped);
-        self.skipped += skipped;
+        self.skipped += skipped + more.other_records;
         self.refused += remarks.iter().filter(|it| it.refused).count() as u64;
         self.remarks.extend(remarks);
+    }
+
+    /// Adds what the collector has read by itself.
+    pub(super) fn add_feed(&mut self, feed: v1::Feed) {
+        // Unlike the answer to an upload, a feed counts only what it has stored.
+        let mut content = feed.content.unwrap_or_default();
+        content.files += feed.remarks.iter().filter(|remark| remark.skipped).count() as u64;
+        self.add(Some(content), feed.remarks);
     }
 
     /// Adds a file of a folder that is not opened.
@@ -128,6 +138,7 @@ impl Summary {
             feed: self.feed.clone(),
             all: false,
             only_summary: true,
+            values: Vec::new(),
         };
         match collector.list_indicators(request).await {
             Ok(list) => {
@@ -195,7 +206,12 @@ impl Output for Summary {
         let content = &self.content;
         let has_only_indicators = content.indicators.is_some()
             && (content.advisories, content.kev_ms, content.epss_ms) == (0, None, None);
-        let totals = self.totals.as_ref().filter(|_| !has_only_indicators);
+        // The totals are about advisories, and would deny what the dates have found.
+        let has_only_dates = content.support_dates > 0 && content.advisories == 0;
+        let totals = self
+            .totals
+            .as_ref()
+            .filter(|_| !has_only_indicators && !has_only_dates);
         if let Some(totals) = totals {
             let affected = totals.affected_devices;
             let questions = totals.question_devices;
@@ -244,8 +260,15 @@ pub(super) fn content_text(content: &v1::FeedContent) -> String {
     });
     let mut parts: Vec<_> = dated.collect();
     parts.extend(content.indicators.map(|count| counted(count, "indicator")));
+    if content.support_dates > 0 {
+        parts.push(counted(content.support_dates, "end-of-support date"));
+    }
     if content.advisories > 0 || parts.is_empty() {
         parts.insert(0, counted(content.advisories, "advisory"));
+    }
+    if content.other_records > 0 {
+        let records = counted(content.other_records, "CVE record");
+        parts.push(format!("{records} of other makers"));
     }
     parts.join(", ")
 }
