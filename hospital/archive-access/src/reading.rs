@@ -129,15 +129,17 @@ impl<'a> Decryptor<'a> {
     }
 
     /// Replaces `bytes` by its first `bytes_max` bytes. The others are authenticated and dropped.
+    /// Returns whether the object is complete.
     pub(crate) async fn decrypt_beginning(
         &mut self,
         (origin, object): &Listed,
         bytes: &mut SecretVec,
         bytes_max: usize,
-    ) -> Result<ObjectInfo, Error> {
+    ) -> Result<bool, Error> {
         bytes.clear();
         let mut beginning = Beginning { bytes, bytes_max };
-        self.openers[*origin].open(object, &mut beginning).await
+        let opened = self.openers[*origin].open_borrowed(object, &mut beginning);
+        Ok(opened.await?.complete)
     }
 }
 

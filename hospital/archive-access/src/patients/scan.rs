@@ -74,12 +74,12 @@ impl<'a> Scan<'a> {
         shortfall: &mut Shortfall,
         listed: &Listed,
         bytes: &[u8],
-        opened: Result<ObjectInfo, Error>,
+        opened: Result<bool, Error>,
     ) -> Result<(), Error> {
         let (_, object) = listed;
         let content = self.content(object, bytes);
         match opened {
-            Ok(opened) if opened.complete && content.is_whole => {}
+            Ok(is_complete) if is_complete && content.is_whole => {}
             Err(error) if !(object.truncated && is_damage(&error)) => shortfall.add_error(error)?,
             Ok(_) | Err(_) => shortfall.add(Unread::Incomplete, 1),
         }

@@ -270,9 +270,17 @@ impl EntryIterator {
 
         let sequence = segment.sequence;
         let is_newest = self.left.as_ref().is_none_or(VecDeque::is_empty);
+        let has_only_records = segment.has_only_records;
         let root = segment.finish(&self.files, at, is_newest)?;
-        if let (Some(root), Some(snapshot)) = (root, &self.snapshot) {
+        let Some(snapshot) = &self.snapshot else {
+            return Ok(());
+        };
+
+        if let Some(root) = root {
             snapshot.roots().insert(sequence, root);
+        }
+        if has_only_records {
+            snapshot.record_segments().insert(sequence);
         }
         Ok(())
     }
@@ -296,6 +304,14 @@ impl EntryIterator {
             self.left.get_or_insert_default().push_front(sequence);
             self.expected = sequence;
             return Err(error);
+        }
+
+        if self.depth == Depth::Fragments
+            && !self.follows_objects
+            && let Some(snapshot) = &self.snapshot
+            && snapshot.record_segments().contains(&sequence)
+        {
+            return Ok(true);
         }
 
         let device = self.device.as_deref().filter(|_| !self.follows_objects);

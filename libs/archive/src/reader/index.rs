@@ -30,7 +30,6 @@ pub struct Index {
 #[derive(Clone, Debug)]
 pub(super) struct IndexEntries {
     index: Arc<Vec<u8>>,
-    is_full: bool,
     /// What of it is left behind the entry that was stepped to.
     left: Range<usize>,
     /// The entry that was stepped to.
@@ -131,7 +130,6 @@ impl Index {
             left: end - outline.len()..end,
             entry: 0..0,
             segment_bytes: self.summary.segment_bytes,
-            is_full: self.has_full_outline(),
             index: Arc::new(index),
         }))
     }
@@ -145,9 +143,9 @@ impl IndexEntries {
         outline.map_err(|error| unreadable(&files.path(&index_name(sequence)), error))
     }
 
-    /// Whether it has more than the gaps.
-    pub(super) fn is_full(&self) -> bool {
-        self.is_full
+    /// All bytes of the index.
+    pub(super) fn index(&self) -> &[u8] {
+        &self.index
     }
 
     /// Goes to the next entry.

@@ -26,7 +26,8 @@ pub struct Objects(Merge<SeriesObjects>);
 
 impl Objects {
     pub(super) fn new(archive: &Archive, query: &Query) -> Result<Self> {
-        Ok(Self(Merge::new(SeriesObjects::all(archive, query)?)))
+        let lists = SeriesObjects::all(archive, Depth::Outline, query)?;
+        Ok(Self(Merge::new(lists)))
     }
 }
 
@@ -56,8 +57,8 @@ pub(super) struct SeriesObjects {
 
 impl SeriesObjects {
     /// One list for each series, in the order of their numbers.
-    pub(super) fn all(archive: &Archive, query: &Query) -> Result<Vec<Self>> {
-        let walks = archive.walks(Depth::Outline, query)?;
+    pub(super) fn all(archive: &Archive, depth: Depth, query: &Query) -> Result<Vec<Self>> {
+        let walks = archive.walks(depth, query)?;
         let lists = walks.into_iter().map(|walk| Self {
             walk: walk.only_of(query.device.clone()),
             matcher: Matcher::new(query.clone()),
@@ -66,13 +67,18 @@ impl SeriesObjects {
             order: ReorderBuffer::default(),
             read_ahead_to: None,
             versions: KeyVersions {
-                side_cars: SideCars::salvaging(&archive.files),
+                side_cars: Some(SideCars::salvaging(&archive.files)),
                 unreadable: None,
                 errors: VecDeque::new(),
             },
             end_error: None,
         });
         Ok(lists.collect())
+    }
+
+    /// Reads no side-cars from now on.
+    pub(super) fn omit_key_versions(&mut self) {
+        self.versions.side_cars = None;
     }
 
     /// The next object. A selected record is shown to `lists_record`, and described only if that
@@ -195,7 +201,8 @@ impl SeriesList for SeriesObjects {
 /// Finds the key versions of objects, which are listed also without them.
 #[derive(Debug)]
 struct KeyVersions {
-    side_cars: SideCars,
+    /// `None` if no versions are needed.
+    side_cars: Option<SideCars>,
     /// The last segment whose side-car could not be read.
     unreadable: Option<u64>,
     /// One for each such side-car.
@@ -204,8 +211,12 @@ struct KeyVersions {
 
 impl KeyVersions {
     fn fill(&mut self, info: &mut ObjectInfo) {
+        let Some(side_cars) = &mut self.side_cars else {
+            return;
+        };
+
         let sequence = info.position.sequence;
-        match self.side_cars.key_version(info) {
+        match side_cars.key_version(info) {
             Ok(version) => info.key_version = version,
             Err(_) if self.unreadable == Some(sequence) => {}
             Err(error) => {

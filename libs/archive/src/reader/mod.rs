@@ -49,8 +49,8 @@ mod tally;
 #[cfg(test)]
 mod tests;
 mod verify;
+mod verify_index;
 mod verify_ledger;
-mod verify_outline;
 mod verify_pass;
 pub mod verify_signatures;
 mod verify_structure;

@@ -1,6 +1,7 @@
 //! Opens listed objects with their data keys. For records, it holds segments and runs open, so that
 //! each costs neither a system call nor a key derivation.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, btree_map};
 use std::io;
 use std::ops::Range;
@@ -43,18 +44,18 @@ impl ObjectReader {
     }
 
     /// Writes the authentic bytes of an object to `out`, and returns it with its length.
-    pub(super) fn open(
+    pub(super) fn open<'a>(
         &mut self,
-        info: &ObjectInfo,
+        info: &'a ObjectInfo,
         key: DataKey<'_>,
         out: &mut impl io::Write,
-    ) -> Result<ObjectInfo> {
+    ) -> Result<Cow<'a, ObjectInfo>> {
         let Some(origin) = info.record else {
-            return open_fragments(&self.files, info, key, out);
+            return open_fragments(&self.files, info, key, out).map(Cow::Owned);
         };
 
         self.open_record(info, origin, key, 0..info.bytes as usize, out)?;
-        Ok(info.clone())
+        Ok(Cow::Borrowed(info))
     }
 
     /// Authenticates a whole record and writes a `part` of it, which is within `info.bytes`.

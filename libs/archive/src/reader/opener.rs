@@ -1,5 +1,6 @@
 //! Opens objects, and requests each data key once.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::io;
 
@@ -80,6 +81,19 @@ impl<K: DataKeySource> ObjectOpener<'_, K> {
         info: &ObjectInfo,
         out: &mut impl io::Write,
     ) -> Result<ObjectInfo> {
+        self.open_borrowed(info, out).await.map(Cow::into_owned)
+    }
+
+    /// As [`open`](Self::open), but does not copy `info` for a small message.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Archive::get`].
+    pub async fn open_borrowed<'i>(
+        &mut self,
+        info: &'i ObjectInfo,
+        out: &mut impl io::Write,
+    ) -> Result<Cow<'i, ObjectInfo>> {
         let id = &info.data_key_id;
         if !self.keys.is_open(id) {
             if !self.prefetched.contains(id) {

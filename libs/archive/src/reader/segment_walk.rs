@@ -2,24 +2,23 @@
 
 use std::io;
 
-use common::error::{Error, Result};
-use common::reason::Reason;
-use envelope::segment::{
-    Entry, Item, MerkleRoot, RootHasher, SegmentFormat, index_name, segment_name,
-};
+use common::error::Result;
+use envelope::segment::{Entry, IndexBuilder, Item, MerkleRoot, SegmentFormat, index_name};
 
 use super::index::{Index, IndexEntries};
 use super::item_reader::{ItemReader, Step};
-use super::location::{ArchiveLocation, unless_damaged, unreadable};
+use super::location::{ArchiveLocation, unreadable};
 use super::object::EntryPosition;
 use super::runs::{RunFault, RunOrder};
-use super::verify_outline::OutlineCheck;
+use super::verify_index::check_index;
 
 /// How much of a segment a walk needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Depth {
     /// The gaps. Other entries may be left out.
     Gaps,
+    /// As `Outline`, but segments that are known to have only records may be left out.
+    Fragments,
     /// All entries but marks. Payloads may be left out.
     Outline,
     /// All entries in full.
@@ -36,7 +35,9 @@ pub(super) struct SegmentWalk {
     /// `None` in format 1, and in a walk that has missed the first runs.
     runs: Option<RunOrder>,
     /// Dropped at the first damage: the root covers only whole entries, and might still match.
-    verification: Option<Box<Verification>>,
+    verification: Option<Box<IndexBuilder>>,
+    /// Whether it has read every entry so far, and met neither a fragment nor damage.
+    pub(super) has_only_records: bool,
 }
 
 /// Where the entries are read.
@@ -44,12 +45,6 @@ pub(super) struct SegmentWalk {
 enum Source {
     Segment(ItemReader),
     Outline(IndexEntries),
-}
-
-#[derive(Debug)]
-struct Verification {
-    hasher: RootHasher,
-    outline: Option<OutlineCheck>,
 }
 
 impl SegmentWalk {
@@ -61,7 +56,7 @@ impl SegmentWalk {
         device: Option<&str>,
     ) -> Result<Option<Self>> {
         // An index that cannot be read is none.
-        if matches!(depth, Depth::Gaps | Depth::Outline)
+        if matches!(depth, Depth::Gaps | Depth::Fragments | Depth::Outline)
             && let Ok(Some(index)) = Index::of(files, sequence)
         {
             let shares = &index.summary().devices;
@@ -78,16 +73,15 @@ impl SegmentWalk {
         }
 
         let reader = files.open_segment(sequence)?;
-        let verification = if depth == Depth::Verification {
-            Some(Box::new(Verification::new(files, sequence, &reader)?))
-        } else {
-            None
-        };
+        let has_runs = reader.format() != SegmentFormat::V1;
+        let builder = || IndexBuilder::with_format(reader.header(), reader.format(), None);
+        let verification = (depth == Depth::Verification).then(builder).map(Box::new);
         Ok(Some(Self {
             sequence,
-            runs: (reader.format() != SegmentFormat::V1).then(RunOrder::default),
+            runs: has_runs.then(RunOrder::default),
             source: Source::Segment(reader),
             verification,
+            has_only_records: has_runs,
         }))
     }
 
@@ -109,6 +103,7 @@ impl SegmentWalk {
             source,
             runs: None,
             verification: None,
+            has_only_records: false,
         }
     }
 
@@ -120,6 +115,7 @@ impl SegmentWalk {
         };
         if matches!(step, Step::Damaged(_)) {
             self.verification = None;
+            self.has_only_records = false;
         }
         Ok(step)
     }
@@ -135,16 +131,15 @@ impl SegmentWalk {
             && let Err(fault) = runs.check(&item)
         {
             self.verification = None;
+            self.has_only_records = false;
             return Err(fault);
         }
 
-        if let Some(verification) = &mut self.verification
+        self.has_only_records &= !matches!(item, Item::Entry(Entry::Fragment(_)));
+        if let Some(builder) = &mut self.verification
             && let Source::Segment(reader) = &self.source
         {
-            verification.hasher.push(reader.entry_bytes());
-            if let Some(outline) = &mut verification.outline {
-                outline.push(offset, &item);
-            }
+            builder.item(offset, reader.entry_bytes(), &item);
         }
         Ok(())
     }
@@ -184,10 +179,12 @@ impl SegmentWalk {
             return Err(files.damaged_segment(sequence, at));
         }
 
-        match self.verification {
-            Some(verification) if length == at => verification.finish(files, sequence).map(Some),
-            Some(_) | None => Ok(None),
-        }
+        let Some(builder) = self.verification.filter(|_| length == at) else {
+            return Ok(None);
+        };
+        let (summary, index) = builder.finish(length);
+        check_index(files, sequence, &summary, index.as_deref())?;
+        Ok(Some(summary.root))
     }
 }
 
@@ -202,31 +199,6 @@ impl Source {
             Item::Entry(_) | Item::Run(_) | Item::Record(_) => 0,
         };
         (item, fragment_bytes)
-    }
-}
-
-impl Verification {
-    fn new(files: &ArchiveLocation, sequence: u64, reader: &ItemReader) -> Result<Self> {
-        let outline = unless_damaged(IndexEntries::read(files, sequence))?.flatten();
-        Ok(Self {
-            hasher: RootHasher::new(reader.header(), reader.format()),
-            outline: outline.map(OutlineCheck::new),
-        })
-    }
-
-    fn finish(self, files: &ArchiveLocation, sequence: u64) -> Result<MerkleRoot> {
-        if self.outline.is_none_or(OutlineCheck::finish) {
-            return Ok(self.hasher.finish());
-        }
-
-        let message = format!(
-            "{} does not describe {}: restore both from a copy",
-            files.path(&index_name(sequence)).display(),
-            segment_name(sequence)
-        );
-        // The report only counts it, and no list or ledger names this file.
-        tracing::warn!("{message}");
-        Err(Error::new(Reason::Storage, message))
     }
 }
 

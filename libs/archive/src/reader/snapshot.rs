@@ -1,6 +1,6 @@
 //! An archive up to where it ended at one moment, so that a check ends while its gateway writes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::error::Result;
@@ -16,6 +16,7 @@ pub(super) struct Snapshot {
     /// Entries that begin here or later in their series are not read, nor are other series.
     ends: BTreeMap<Series, EntryPosition>,
     roots: Mutex<BTreeMap<u64, MerkleRoot>>,
+    record_segments: Mutex<BTreeSet<u64>>,
 }
 
 impl Snapshot {
@@ -32,6 +33,12 @@ impl Snapshot {
     /// The roots of the segments that were read to their end without damage, by their numbers.
     pub(super) fn roots(&self) -> MutexGuard<'_, BTreeMap<u64, MerkleRoot>> {
         self.roots.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The segments that were read to their end, and have neither fragments nor damage.
+    pub(super) fn record_segments(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+        let segments = self.record_segments.lock();
+        segments.unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -51,10 +58,14 @@ impl Archive {
             ends.insert(series, EntryPosition { sequence, offset });
         }
 
-        let roots = Mutex::default();
+        let snapshot = Snapshot {
+            ends,
+            roots: Mutex::default(),
+            record_segments: Mutex::default(),
+        };
         Ok(Self {
             files: self.files.clone(),
-            snapshot: Some(Arc::new(Snapshot { ends, roots })),
+            snapshot: Some(Arc::new(snapshot)),
         })
     }
 

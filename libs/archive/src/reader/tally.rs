@@ -10,6 +10,7 @@ use super::gaps::Gaps;
 use super::list::SeriesObjects;
 use super::location::unless_damaged;
 use super::query::Query;
+use super::segment_walk::Depth;
 
 /// The number, size and period of a device's objects or omissions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,7 +35,8 @@ impl Archive {
     /// `STORAGE` when the folder cannot be read; `UNAVAILABLE` when a store does not answer.
     pub fn tally(&self, query: &Query) -> Result<BTreeMap<String, Tally>> {
         let mut tallies = Tallies::default();
-        for mut objects in SeriesObjects::all(self, query)? {
+        for mut objects in SeriesObjects::all(self, Depth::Outline, query)? {
+            objects.omit_key_versions();
             loop {
                 let next = objects.next_where(|run, record| {
                     let bytes = record.plaintext_bytes as u64;

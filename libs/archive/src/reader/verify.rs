@@ -14,6 +14,7 @@ use super::merge::SeriesList;
 use super::object::{Filter, ObjectInfo};
 use super::object_reader::ObjectReader;
 use super::query::Query;
+use super::segment_walk::Depth;
 use super::side_cars::SideCars;
 use super::verify_pass::{Pass, Progress};
 use super::verify_structure::StructureReport;
@@ -132,7 +133,13 @@ where
     /// Checks what a reader would list, series by series. A pass meets the records by itself.
     async fn check_listed(&mut self, mut pass: Option<&mut Pass>) -> Result<()> {
         let lists_records = pass.is_none();
-        let lists = SeriesObjects::all(self.archive, &self.query)?;
+        let depth = if lists_records {
+            Depth::Outline
+        } else {
+            Depth::Fragments
+        };
+
+        let lists = SeriesObjects::all(self.archive, depth, &self.query)?;
         for mut objects in lists {
             while self.report.stopped.is_none() {
                 let next = objects.next_where(|_, _| lists_records);

@@ -10,7 +10,7 @@ use super::fixture::{
     Draft, Folder, Kms, V2, fix_checksum, get, objects, payload, times, verified,
 };
 use crate::reader::reorder::WAITING_MAX;
-use crate::reader::{Archive, Filter, Index, Query, SegmentReader};
+use crate::reader::{Archive, Filter, Index, PREFETCH_OBJECTS, Query, SegmentReader};
 
 /// Where [`Draft::of_records`] has its run. The records follow it.
 const RUN: usize = 1;
@@ -234,6 +234,72 @@ fn an_outline_that_hides_an_object_or_a_gap_is_damage() {
     assert!(messages.archive().verify_structure().unwrap().is_sound());
     forge_outline(&messages, b"mon-1");
     assert_eq!(messages.archive().verify_structure().unwrap().damaged, 1);
+}
+
+#[test]
+fn a_summary_or_an_id_that_hides_a_segment_is_damage() {
+    let folder = Folder::new();
+    folder.close(1, &Draft::of_records("mon-1", &[70_001, 70_002]));
+    let archive = folder.archive();
+    let run = RunHeader::id_of(objects(&archive)[0].object_id);
+    let [begun, last] = [70_001, 70_002].map(u64::to_be_bytes);
+    let original = std::fs::read(folder.path(&index_name(1))).unwrap();
+    let header = IndexHeader::parse(original.first_chunk().unwrap()).unwrap();
+    assert!(archive.verify_structure().unwrap().is_sound());
+
+    let fields: [&[u8]; 4] = [b"mon-1", &begun, &last, run.as_bytes()];
+    for field in fields {
+        folder.edit(&index_name(1), |index| {
+            index.clone_from(&original);
+            index[memchr::memmem::find(&original, field).unwrap()] ^= 1;
+            fix_checksum(&mut index[..header.front_bytes()]);
+            fix_checksum(&mut index[header.front_bytes()..]);
+        });
+        assert_eq!(archive.verify_structure().unwrap().damaged, 1, "{field:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_check_after_a_tally_misses_neither_objects_nor_damage() {
+    let folder = Folder::new();
+    folder.close(1, &three_records());
+    let mut mixed = three_records();
+    mixed.object("ct-1", 40, b"short");
+    folder.write(2, &mixed);
+    let mut damaged = three_records();
+    damaged.entries.insert(RUN, vec![0xff]);
+    folder.write(3, &damaged);
+    folder.write(5, &three_records());
+
+    let snapshot = folder.archive().snapshot().unwrap();
+    snapshot.tally(&Query::default()).unwrap();
+    let kms = Kms::default();
+    let (_, report) = snapshot.verify_all(&kms, |_, _| false).await.unwrap();
+    assert_eq!((report.opened, report.failed), (13, 2));
+}
+
+#[tokio::test]
+async fn a_second_chunk_of_objects_requests_only_its_new_keys() {
+    let all_ms = Vec::from_iter(0..=PREFETCH_OBJECTS as u64);
+    let mut draft = Draft::of_records("mon-1", &all_ms);
+    draft.record("mon-2", 99_000);
+    let folder = Folder::new();
+    folder.write(1, &draft);
+
+    let archive = folder.archive();
+    let listed = objects(&archive);
+    assert_eq!(listed.len(), PREFETCH_OBJECTS + 2);
+    let kms = Kms::default();
+    let mut opener = archive.opener(&kms);
+    for chunk in listed.chunks(PREFETCH_OBJECTS) {
+        opener.prefetch(&Vec::from_iter(chunk)).await.unwrap();
+        for object in chunk {
+            let mut bytes = Vec::new();
+            opener.open_borrowed(object, &mut bytes).await.unwrap();
+            assert_eq!(bytes, payload(object.time_ms()));
+        }
+        assert_eq!(kms.take_requests(), [1]);
+    }
 }
 
 #[test]
