@@ -76,6 +76,10 @@ impl Flow<'_> {
             // That thread then wakes this task, as it does for timers: slower, but nothing is lost.
             tracing::debug!(%error, "a connection stays registered with its former thread");
         }
+
+        // A socket counts as not writable until its new runtime has polled for events. A write
+        // that is tried only once would be skipped: close_notify, or the rest of a lost tunnel.
+        tokio::task::yield_now().await;
     }
 }
 

@@ -1,6 +1,7 @@
 //! An edge gateway whose cluster is restored from a backup, with mock nodes. The core has no KMS,
 //! so only the edge enforces orders.
 
+use std::io::{self, ErrorKind};
 use std::net::TcpStream;
 
 use common::generation::Generation;
@@ -13,7 +14,8 @@ use tokio::runtime::Runtime;
 
 use crate::contain::receives_reset;
 use crate::pair::{pass, until};
-use crate::site::{Site, get, start};
+use crate::site::{Gateway, Site, get, start};
+use crate::threads::send_images;
 use crate::upgrade::Successor;
 
 struct Clusters {
@@ -131,8 +133,9 @@ fn receives(node: &MockNode, call: &Call) {
 #[ignore = "ci: real processes"]
 fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     let clusters = Clusters::new(ContainLevel::None);
-    let _gateways = clusters.site.start_both();
+    let gateways: [Gateway; 2] = clusters.site.start_both().into();
     let (mut device, mut server) = clusters.flow();
+    let mut scanner = clusters.flow();
     clusters.restore();
     clusters.wait_saved_generation();
     until("it has a lease", || clusters.has_lease().then_some(()));
@@ -145,6 +148,14 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
     };
     receives(&clusters.restored, &certified);
 
+    // The order also finds a flow that has moved to a thread for bulk, and is busy there.
+    send_images(&gateways, &mut scanner);
+    let (mut sender, mut receiver) = scanner;
+    let transfer = [
+        std::thread::spawn(move || io::copy(&mut io::repeat(7), &mut sender)),
+        std::thread::spawn(move || io::copy(&mut receiver, &mut io::sink())),
+    ];
+
     clusters.order(ContainLevel::Isolate, 1);
     receives(&clusters.restored, &acknowledge(2, 1));
     assert_eq!(
@@ -152,6 +163,11 @@ fn a_flow_outlives_the_restore_and_is_cut_by_an_order_with_a_lower_revision() {
         ContainLevel::Isolate
     );
     receives_reset("device", &device);
+    for end in transfer {
+        until("the transfer is cut", || end.is_finished().then_some(()));
+        let error = end.join().unwrap().unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::ConnectionReset);
+    }
     clusters.site.refused();
 }
 

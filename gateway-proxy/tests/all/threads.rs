@@ -7,6 +7,8 @@ use rustix::process::Signal;
 
 use crate::bytes::both_directions;
 use crate::pair::{pass, until};
+use crate::relay::Relay;
+use crate::resume::finish;
 use crate::site::{Gateway, Site};
 
 /// How often the gateway's threads for bulk have gone to sleep.
@@ -34,7 +36,8 @@ fn uses_bulk_thread(gateways: &[Gateway; 2], flow: &mut (TcpStream, TcpStream)) 
     [0, 1].map(|it| bulk_sleeps(&gateways[it]) - before[it] >= ROUND_TRIPS / 2)
 }
 
-fn send_images(gateways: &[Gateway; 2], flow: &mut (TcpStream, TcpStream)) {
+/// Returns once the flow is on a thread for bulk at both gateways.
+pub(crate) fn send_images(gateways: &[Gateway; 2], flow: &mut (TcpStream, TcpStream)) {
     let image: Vec<u8> = (0..=250).cycle().take(2 << 20).collect();
     until("the flow is on threads for bulk", || {
         let mut received = vec![0; image.len()];
@@ -75,4 +78,37 @@ fn a_flow_is_on_a_thread_for_bulk_only_during_a_transfer() {
         assert_eq!(error.kind(), ErrorKind::ConnectionReset);
     }
     assert_eq!(gateways[0].exit_code(), Some(0));
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_moved_flow_is_resumed_and_closes_its_last_tunnel_cleanly() {
+    /// The header of a TLS record that holds two bytes. Every frame is longer.
+    const ALERT_HEADER: [u8; 5] = [23, 3, 3, 0, 19];
+
+    let site = Site::new();
+    let relay = Relay::start();
+    let relayed = relay.handle().relay_to(site.tunnel);
+    site.edit(
+        "edge",
+        &format!("core = \"{}\"", site.tunnel),
+        &format!("core = \"{relayed}\"\nreplay_kib = 1024"),
+    );
+    let gateways: [Gateway; 2] = site.start_both().into();
+
+    let mut scanner = site.connect();
+    send_images(&gateways, &mut scanner);
+    for cut in [Relay::reset, Relay::cut_all] {
+        cut(&relay);
+        send_images(&gateways, &mut scanner);
+    }
+
+    // The tunnel is closed right after the flow has returned to its first thread.
+    let before = relay.passed();
+    finish(scanner.0, scanner.1);
+    until("a gateway has sent close_notify", || {
+        let seen = relay.seen();
+        let mut headers = seen[before..].windows(ALERT_HEADER.len());
+        headers.any(|it| it == ALERT_HEADER).then_some(())
+    });
 }
