@@ -2,13 +2,16 @@
 
 use common::error::Error;
 use jiff::civil::{Date, date};
+use serde::Deserialize;
 use spreadsheet::cell::quoted;
 use spreadsheet::{Account, line_list};
 
 /// What comes first in a date such as `03/04/2027`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub enum DateOrder {
+    #[serde(rename = "dmy")]
     DayFirst,
+    #[serde(rename = "mdy")]
     MonthFirst,
 }
 

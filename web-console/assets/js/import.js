@@ -3,7 +3,7 @@
 import { ApiError, post } from "./api.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
-import { choice, textField } from "./fields.js";
+import { choice, selectField, textField } from "./fields.js";
 import { count, number, sentence } from "./format.js";
 import { FIELDS, entries, note, simpleTable } from "./labels.js";
 
@@ -17,7 +17,15 @@ const OPTIONS = {
   overwrite: ["Take contradicting serials and criticalities, even for life support", "--overwrite"],
   sheet: ["Sheet of the workbook", "--sheet"],
   encoding: ["Character set of the CSV file", "--encoding"],
+  date_order: ["Order of dates", "--date-order"],
 };
+
+/** @type {[value: string, text: string][]} */
+const DATE_ORDERS = [
+  ["unstated", "Not stated"],
+  ["dmy", "Day, month, year"],
+  ["mdy", "Month, day, year"],
+];
 
 /** The heading of the rows of each outcome, in the preview and afterwards. */
 const OUTCOMES = {
@@ -53,8 +61,9 @@ export function importDevices(refresh) {
   async function request() {
     const values = dialog.values();
     const { sheet, encoding } = Object.fromEntries(values);
+    const date_order = values.get("date_order") === "unstated" ? null : values.get("date_order");
     const change = {
-      file: { base64: await content, sheet, encoding, ...decisions.ofFile() },
+      file: { base64: await content, sheet, encoding, date_order, ...decisions.ofFile() },
       lower: values.getAll("lower"),
       enroll: values.has("enroll"),
       any_version: values.has("any_version"),
@@ -134,11 +143,12 @@ class Decisions {
 }
 
 function optionFields() {
-  const fields = entries(OPTIONS).map(([name, [label = ""]]) =>
-    name === "sheet" || name === "encoding"
+  const fields = entries(OPTIONS).map(([name, [label = ""]]) => {
+    if (name === "date_order") return selectField(name, label, DATE_ORDERS, "unstated");
+    return name === "sheet" || name === "encoding"
       ? textField(name, `${label} (optional)`, "")
-      : choice({ type: "checkbox", name, checked: name === "enroll" }, label),
-  );
+      : choice({ type: "checkbox", name, checked: name === "enroll" }, label);
+  });
   return h("details", {}, h("summary", {}, "Options"), h("div", { class: "fields" }, fields));
 }
 

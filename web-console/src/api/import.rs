@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use common::error::Error;
 use common::reason::Reason;
+use inventory::day::DateOrder;
 use inventory::import::{
     self, ListedValue, MappedFile, Overwrite, Plan, StoredMappings, implied_field,
 };
@@ -45,6 +46,7 @@ struct File {
     /// Empty unless the person has stated it, as is `sheet`.
     encoding: String,
     sheet: String,
+    date_order: Option<DateOrder>,
     /// The columns to which the person gave another field.
     corrections: Vec<(String, String)>,
     /// The column, the value and the meaning that the person gave it.
@@ -192,6 +194,7 @@ impl File {
         }
 
         let mut file = MappedFile::read(&bytes, &options, stored, &corrections)?;
+        file.mapping.date_order = self.date_order;
         for (column, value, meaning) in &self.answers {
             file.mapping.answer(column, value, meaning.parse()?)?;
         }

@@ -19,7 +19,7 @@ use crate::confirm;
 use crate::error::{Failure, Reason};
 use crate::notices::{print_notices, print_plain};
 use crate::output::{self, Format, Output, print, print_note, prompt};
-use crate::table_file::{ReadArguments, account_text};
+use crate::table_file::{DateArguments, ReadArguments, account_text};
 use crate::text::{Table, shown_identity};
 use crate::time::shown_again;
 
@@ -27,6 +27,7 @@ use crate::time::shown_again;
 #[derive(Args, Debug)]
 #[command(mut_group("MapArguments", |group| group.requires("against")))]
 #[command(mut_group("ReadArguments", |group| group.requires("against")))]
+#[command(mut_group("DateArguments", |group| group.requires("against")))]
 pub(crate) struct ReportArguments {
     /// Also compare with the list of a maintenance system, as `import` reads it.
     #[arg(long = "file", alias = "against", value_name = "FILE")]
@@ -35,6 +36,8 @@ pub(crate) struct ReportArguments {
     map: MapArguments,
     #[command(flatten)]
     read: ReadArguments,
+    #[command(flatten)]
+    dates: DateArguments,
     /// Sign it with your own key, and keep it in the cluster; the next report begins where it ends.
     #[arg(long)]
     sign: bool,
@@ -142,7 +145,8 @@ async fn make(
     let mut against = None;
     let mut account = None;
     if let Some(path) = &arguments.against {
-        let file = DeviceFile::read(client, path, &arguments.map, &arguments.read).await?;
+        let dates = &arguments.dates;
+        let file = DeviceFile::read(client, path, &arguments.map, &arguments.read, dates).await?;
         file.mapped.check_readable(&declared)?;
         let name = path
             .file_name()

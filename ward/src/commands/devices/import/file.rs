@@ -15,7 +15,7 @@ use spreadsheet::cell::quoted;
 use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
 use crate::output::{print_note, prompt};
-use crate::table_file::{self, ReadArguments, assignment};
+use crate::table_file::{self, DateArguments, ReadArguments, assignment};
 use crate::text::Table;
 
 /// Corrections of the mapping.
@@ -45,6 +45,7 @@ impl DeviceFile {
         path: &Path,
         MapArguments { map, value }: &MapArguments,
         read: &ReadArguments,
+        dates: &DateArguments,
     ) -> Result<Self, Failure> {
         let name = path.display().to_string();
         let bytes = table_file::read(path)?;
@@ -55,6 +56,7 @@ impl DeviceFile {
         let mapped = MappedFile::read(&bytes, &read.options(), stored, map);
         let mapped = mapped.map_err(|error| Failure::from(error).of(&name))?;
         let mut file = Self { name, mapped };
+        file.mapped.mapping.date_order = dates.order();
         if file.mapped.has_new_mapping {
             file.print_mapping();
         }

@@ -64,9 +64,14 @@ pub(super) async fn run(
     format: Format,
     arguments: &ImportArguments,
 ) -> Result<(), Failure> {
-    let mut file =
-        DeviceFile::read(client, &arguments.file, &arguments.map, &arguments.read).await?;
-    file.mapped.mapping.date_order = arguments.dates.order();
+    let mut file = DeviceFile::read(
+        client,
+        &arguments.file,
+        &arguments.map,
+        &arguments.read,
+        &arguments.dates,
+    )
+    .await?;
     if !arguments.dry_run && !arguments.yes {
         confirm_mapping(&mut file)?;
     }
