@@ -20,7 +20,9 @@ use crate::limits::PAGE_BYTES_MAX;
 use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::raft::Applied;
 use crate::state::commands::{Command, WriteDocument};
-use crate::state::{DocumentKey, DocumentRecord, Index, Outcome, RecordPath, Refusal, Role};
+use crate::state::{
+    DocumentKey, DocumentRecord, FORMAT_MODELS, Index, Outcome, RecordPath, Refusal, Role,
+};
 
 pub(crate) async fn list(
     call: &RequestContext,
@@ -195,6 +197,12 @@ pub(crate) async fn put(
     }
     let intent = WriteIntent::new(call, "PutDocument", &request, request.write.as_ref())?;
     let key = checked_key(&request.kind, &request.name)?;
+    // Through an older node, the collector would read no models, and resolve their findings.
+    if key.kind == DocumentKind::Model.as_str()
+        && call.node.replica.read(Index::format_version) < FORMAT_MODELS
+    {
+        return Err(Refusal::FormatNewer.into());
+    }
     if key.kind == DocumentKind::Clock.as_str() && key.name == CONFIRMATION {
         Box::pin(check_confirmation(&call.node, &request.body)).await?;
     }

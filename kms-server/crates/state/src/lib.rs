@@ -136,6 +136,9 @@ pub const FORMAT_ACCOUNTS: u32 = 13;
 /// The version from which programs report which certificates they have stored.
 pub const FORMAT_STORED_CERTIFICATES: u32 = 13;
 
+/// The version from which every node lists the documents of models.
+pub const FORMAT_MODELS: u32 = 13;
+
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;
 
