@@ -73,3 +73,13 @@ impl Device {
         }
     }
 }
+
+impl Product {
+    /// Whether it has a vendor and an order number, but no name that advisories would use.
+    #[must_use]
+    pub fn needs_name(&self) -> bool {
+        Device::under_each_name(self)
+            .iter()
+            .any(|device| device.naming == Naming::OrderNumber && !device.vendor.is_empty())
+    }
+}

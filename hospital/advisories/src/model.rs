@@ -319,6 +319,8 @@ pub struct Assessment {
     pub vulnerabilities: Vec<usize>,
     /// What the advisory advises for this product, the most useful first.
     pub remediations: Vec<Remediation>,
+    /// It is a question only because the product has an order number in place of a name.
+    pub needs_name: bool,
     /// The version of the device, if it is affected. A fix must be later.
     pub(crate) affected_version: Option<crate::version::Version>,
 }

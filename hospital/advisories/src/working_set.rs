@@ -92,7 +92,8 @@ fn concerned_ids<'a>(
 ) -> HashSet<String> {
     let catalog = Catalog::new(records.clone().cloned().map(Document::Advisory));
     let answers = products.iter().flat_map(|product| catalog.assess(product));
-    let concerned = answers.filter(|answer| answer.verdict != Verdict::NotAffected);
+    // One bare order number would otherwise keep all records of its vendor unpacked.
+    let concerned = answers.filter(|it| it.verdict != Verdict::NotAffected && !it.needs_name);
     let mut ids: HashSet<String> = concerned.map(|it| it.advisory.id.clone()).collect();
 
     // The catalog has not assessed an older revision, which applies once the newer is removed.

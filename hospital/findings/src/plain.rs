@@ -135,6 +135,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("unapproved-firmware", "it runs software that the hospital has not approved"),
     ("unclear-system", "it is not known whether its software still gets security updates"),
     ("unexpected-message", "it has sent a kind of message that such devices do not send"),
+    ("unnamed-model", "its product name is not recorded, so warnings about it can be missed"),
     ("unused-port", "it offers a network service that nobody uses"),
     ("unused-route", "it is permitted a connection that it does not use"),
     ("unusual-volume", "it has sent or received far more data than usual"),

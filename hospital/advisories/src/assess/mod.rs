@@ -104,7 +104,7 @@ pub(crate) fn assess(
 /// Joins the answers of one advisory for two names of one product.
 pub(crate) fn worse(first: Assessment, second: Assessment) -> Assessment {
     // Of equal verdicts, one that an entry decided has the better reason.
-    let rank = |it: &Assessment| (severity(it.verdict), !it.vulnerabilities.is_empty());
+    let rank = |it: &Assessment| (weight(it), !it.vulnerabilities.is_empty());
     let (mut worst, other) = if rank(&second) > rank(&first) {
         (second, first)
     } else {
@@ -133,6 +133,7 @@ fn as_unnamed(
     let mut found = by_entries(advisory, &candidates, device)?;
     if found.verdict == Verdict::Ask && device.naming < Naming::Name {
         found.reason += "; the inventory has only a code for the model, so add its name";
+        found.needs_name = device.naming == Naming::OrderNumber;
     }
     Some(found)
 }
@@ -232,7 +233,12 @@ struct Decision {
     is_contradicted: bool,
 }
 
-pub(crate) fn severity(verdict: Verdict) -> u8 {
+/// A question about a resemblance outweighs one that any order number would get.
+pub(crate) fn weight(answer: &Assessment) -> (u8, bool) {
+    (severity(answer.verdict), !answer.needs_name)
+}
+
+fn severity(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::NotAffected => 0,
         Verdict::Ask => 1,

@@ -66,6 +66,7 @@ impl Answer<'_> {
             reason: clean(reason, LINE_CHARS_MAX),
             vulnerabilities: Vec::new(),
             remediations: Vec::new(),
+            needs_name: false,
             affected_version: None,
         }
     }

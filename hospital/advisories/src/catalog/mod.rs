@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use self::index::Index;
-use crate::assess::{Hit, Relation, assess, severity, worse};
+use crate::assess::{Hit, Relation, assess, weight, worse};
 use crate::device::Device;
 use crate::indicator::Indicators;
 use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
@@ -165,11 +165,7 @@ impl Catalog {
     fn reconcile(&self, answers: &[Assessment]) -> Vec<Assessment> {
         let groups = answers.chunk_by(|one, other| has_same_id(&one.advisory, &other.advisory));
         let merge = |group: &[Assessment]| {
-            let mut worst = group
-                .iter()
-                .rev()
-                .max_by_key(|it| severity(it.verdict))?
-                .clone();
+            let mut worst = group.iter().rev().max_by_key(|it| weight(it))?.clone();
             let files = self
                 .revisions
                 .iter()

@@ -140,6 +140,7 @@ fn a_record_is_unpacked_once_a_product_needs_it() {
     let mut products = HashSet::new();
     for (model, version, entries) in [
         ("Tessel", "2.0", 0),
+        ("10849123", "2.0", 0),
         ("Lumera", "2.4", 0),
         ("Lumera", "2.0", 1),
         ("Orbis", "1.0", 1),

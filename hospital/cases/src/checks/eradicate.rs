@@ -3,7 +3,7 @@
 use collector_api::finding::{ADVISORY, QUESTION};
 use common::error::Error;
 use common::time::is_future;
-use findings::evaluation::is_named;
+use findings::evaluation::{is_named, needs_name};
 use firmware::ImageView;
 use inventory::software_version::same_version;
 use kms_client::Client;
@@ -134,6 +134,12 @@ pub(super) fn exploited(subject: &Subject<'_>) -> Known<Verdict> {
     if !is_named(subject.row) {
         return Err(unknown(format!(
             "no advisory can match it; `ward device edit {} --vendor VENDOR --model MODEL`",
+            subject.row.id
+        )));
+    }
+    if needs_name(subject.row) {
+        return Err(unknown(format!(
+            "only its order number is known; `ward device edit {} --other-names NAME`",
             subject.row.id
         )));
     }

@@ -296,6 +296,9 @@ impl Evaluation<'_> {
             Some(advisory) if self.is_unread(finding, advisory, former, row) => {
                 Status::unknown("its advisory was not read whole; see `ward advisory feeds`")
             }
+            Some(advisory) if self.has_lost_name(advisory, row) => {
+                Status::unknown("only the order number of its model is known")
+            }
             Some(advisory) => {
                 Status::observed_now(self.why_resolved(finding, advisory, former, row))
             }
@@ -330,6 +333,19 @@ impl Evaluation<'_> {
                 found.advisory.is_same(advisory)
                     && (finding.rule == QUESTION || found.verdict != Verdict::Ask)
             })
+    }
+
+    /// Whether it is no longer detected only because its model has no name any more.
+    fn has_lost_name(&self, stored: &FindingAdvisory, row: &Row) -> bool {
+        let catalog = self.input.catalog;
+        let Some(advisory) = identities::find(catalog, stored) else {
+            return false;
+        };
+
+        let mut assessments = product::possible(row).flat_map(|product| catalog.assess(&product));
+        !advisory.withdrawn
+            && product::needs_name(row)
+            && !assessments.any(|found| found.advisory.is_same(advisory) && !found.needs_name)
     }
 
     fn why_resolved(

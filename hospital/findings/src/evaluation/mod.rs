@@ -33,7 +33,7 @@ pub use identities::Identities;
 pub use list::list;
 pub use own_addresses::own_address_warnings;
 pub use process_disks::ProcessDisks;
-pub use product::is_named;
+pub use product::{is_named, needs_name};
 pub use rating::worst_on;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;

@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use collector_api::finding::{FindingState, QUESTION};
+use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, Occurrence};
 use inventory::criticality_rank;
 
 use super::rating::Scores;
+use super::rule::Rule;
 use crate::severity::Severity;
 
 /// A finding, and the rank of its most critical device.
@@ -17,7 +18,7 @@ pub(super) type Ranked = (Finding, u64);
 /// EPSS, CVSS and criticality. Other findings have only a severity: each stands before the first
 /// advisory from which on none is more severe or likely to be exploited.
 pub(super) fn worst_first(findings: Vec<Ranked>) -> Vec<Finding> {
-    let group = |it: &Finding| (state_rank(it.state()), it.rule == QUESTION);
+    let group = |it: &Finding| (state_rank(it.state()), Rule::is_question(it));
     let tie = |rank, it: &Finding| (rank, Reverse(it.open_devices), it.number);
     let mut advisories = Vec::new();
     let mut all = Vec::new();

@@ -71,6 +71,17 @@ pub fn is_named(row: &Row) -> bool {
     !row.declared.get(Field::Model).is_empty() || row.class.is_some()
 }
 
+/// Whether only an order number is known of its model, so that advisories may miss it.
+#[must_use]
+pub fn needs_name(row: &Row) -> bool {
+    possible(row).any(|product| product.needs_name())
+}
+
+/// All products about which it can get a question.
+pub(super) fn possible(row: &Row) -> impl Iterator<Item = Product> {
+    products(row).into_iter().chain(of_images(row))
+}
+
 /// An occurrence that only describes the device.
 pub(super) fn occurrence(row: &Row) -> Occurrence {
     let (vendor, model) = make(row, row.class.as_ref());

@@ -55,7 +55,7 @@ impl Scores {
 
 /// Sets `worst`; with an advisory also the order of vulnerabilities, the severity and the title.
 pub(super) fn rate(finding: &mut Finding) {
-    if Rule::of(finding) == Some(Rule::UnclearSystem) {
+    if Rule::is_question(finding) && finding.advisory.is_none() {
         finding.worst = Rating::Undecided.to_string();
         return;
     }

@@ -37,6 +37,7 @@ pub enum Rule {
     UnapprovedFirmware,
     UnclearSystem,
     UnexpectedMessage,
+    UnnamedModel,
     UnusedPort,
     UnusedRoute,
     UnusualVolume,
@@ -46,7 +47,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 36] = [
+    pub(super) const ALL: [Self; 37] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -77,6 +78,7 @@ impl Rule {
         Self::UnapprovedFirmware,
         Self::UnclearSystem,
         Self::UnexpectedMessage,
+        Self::UnnamedModel,
         Self::UnusedPort,
         Self::UnusedRoute,
         Self::UnusualVolume,
@@ -97,6 +99,13 @@ impl Rule {
     ];
 
     pub const OF_SURICATA: &[Self] = &[Self::SuricataAlert];
+
+    /// Whether a finding asks a person for a fact, and is no known weakness.
+    #[must_use]
+    pub fn is_question(finding: &Finding) -> bool {
+        let questions = [Self::Question, Self::UnclearSystem, Self::UnnamedModel];
+        questions.iter().any(|rule| rule.as_str() == finding.rule)
+    }
 
     #[must_use]
     pub fn as_str(self) -> &'static str {
@@ -131,6 +140,7 @@ impl Rule {
             Self::UnapprovedFirmware => "unapproved-firmware",
             Self::UnclearSystem => "unclear-system",
             Self::UnexpectedMessage => "unexpected-message",
+            Self::UnnamedModel => "unnamed-model",
             Self::UnusedPort => "unused-port",
             Self::UnusedRoute => "unused-route",
             Self::UnusualVolume => "unusual-volume",

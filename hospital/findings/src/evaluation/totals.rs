@@ -8,6 +8,7 @@ use collector_api::v1::{Finding, FindingTotals, Occurrence};
 use super::detection::Input;
 use super::rating::worst_on;
 use super::register::Register;
+use super::rule::Rule;
 use super::{product, sources, support};
 use crate::severity::{Rating, Severity};
 
@@ -25,7 +26,10 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
     let affected = devices(&|finding, on| {
         finding.rule == ADVISORY && (on.is(FindingState::Open) || on.is(FindingState::Accepted))
     });
-    let undecided = devices(&|finding, it| finding.rule == QUESTION && it.is(FindingState::Open));
+    let undecided = devices(&|finding, on| {
+        let may_be_affected = [QUESTION, Rule::UnnamedModel.as_str()].contains(&&*finding.rule);
+        may_be_affected && on.is(FindingState::Open)
+    });
     let urgent = open(|it| it >= Rating::Of(Severity::High));
     let unrated = open(|it| it == Rating::Of(Severity::Unrated));
     let mut totals = FindingTotals {

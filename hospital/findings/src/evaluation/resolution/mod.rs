@@ -12,6 +12,7 @@ mod gateways;
 mod hardening;
 mod hosts;
 mod indicator;
+mod model;
 mod segments;
 mod support;
 
@@ -63,6 +64,7 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::SuricataAlert => hosts::logged_alert(case, AlertKind::Signature, Source::Suricata),
         Rule::UnapprovedFirmware => firmware::unapproved(case, row),
         Rule::UnexpectedMessage => alarms::has_ended(case, row),
+        Rule::UnnamedModel => model::unnamed(row),
         Rule::UnusedPort => segments::permitted_port(case, row)
             .map_or_else(|| hosts::unused_port(case), Status::observed_now),
         Rule::UnusedRoute if case.subject.contains('/') => segments::unused_entry(case, row),

@@ -73,7 +73,8 @@ fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
     let mut all = Vec::new();
     for product in own.iter().chain(of_images) {
         let mut assessments = input.catalog.assess(product);
-        assessments.retain(|found| found.verdict != Verdict::NotAffected);
+        // The rule `unnamed-model` asks for the name, once for all advisories.
+        assessments.retain(|found| found.verdict != Verdict::NotAffected && !found.needs_name);
         for mut found in assessments {
             if !own.contains(product) {
                 found.verdict = Verdict::Ask;

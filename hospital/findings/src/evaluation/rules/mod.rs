@@ -31,6 +31,7 @@ mod suricata_alert;
 #[cfg(test)]
 pub(super) mod testing;
 mod unapproved_firmware;
+mod unnamed_model;
 pub(super) mod unused_entry;
 pub(super) mod unused_port;
 mod unused_route;
@@ -77,6 +78,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::UnapprovedFirmware => unapproved_firmware::detect(input),
         Rule::UnclearSystem => support::detect(input, Phase::Unclear),
         Rule::UnexpectedMessage => alarms::detect(input, AlarmRule::UnexpectedMessage),
+        Rule::UnnamedModel => unnamed_model::detect(input),
         Rule::UnusedPort => unused_port::detect(input),
         Rule::UnusualVolume => alarms::detect(input, AlarmRule::UnusualVolume),
         Rule::UnusedRoute => [unused_route::detect(input), unused_entry::detect(input)].concat(),

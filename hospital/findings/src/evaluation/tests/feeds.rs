@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use advisories::{Advisory, Document};
 use common::time::DAY_MS;
+use inventory::Field;
 use serde_json::json;
 
 use crate::decision::Outcome;
-use crate::evaluation::testing::{Site, devices};
+use crate::evaluation::testing::{Site, assert_unresolved, devices};
 
 /// F-1 is accepted on a pump.
 fn site() -> Site {
@@ -92,4 +93,22 @@ fn a_cve_of_a_record_and_an_advisory_is_one_finding_on_a_device() {
     site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
     assert_eq!(site.evaluate(), ["F-1 old resolved", "F-2 old opened"]);
     assert!(site.messages[0].contains("now listed under SA-1"));
+}
+
+#[test]
+fn a_bare_order_number_is_one_question_and_clears_nothing() {
+    let mut site = Site::default();
+    site.enroll("pump", "10849123", "2.1");
+    site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
+    site.advise("SA-2", "Lumera", &[("CVE-2024-0002", 9.8)]);
+    assert_eq!(site.evaluate(), ["F-1 pump opened"]);
+    assert_eq!(site.register.entries[&1].finding.rule, "unnamed-model");
+    assert_eq!(site.register.totals.question_devices, 1);
+
+    site.row("pump").declared.set(Field::OtherNames, "Dosimax");
+    assert_eq!(site.evaluate(), ["F-1 pump resolved", "F-2 pump opened"]);
+
+    site.row("pump").declared.set(Field::OtherNames, "");
+    assert_unresolved(&site.history());
+    assert_eq!(site.register.totals.affected_devices, 1);
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use collector_api::finding::{FindingState, QUESTION};
+use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, Occurrence};
 use findings::evaluation::Rule;
 use findings::patch::PatchState;
@@ -58,7 +58,7 @@ impl Weakness {
         let open = |finding: &Finding| {
             let all = finding.occurrences.iter();
             let open: Vec<_> = all.filter(|it| it.is(FindingState::Open)).collect();
-            let is_question = [QUESTION, Rule::UnclearSystem.as_str()].contains(&&*finding.rule);
+            let is_question = Rule::is_question(finding);
             (!is_question && !open.is_empty()).then(|| Self::new(finding, &open, now_ms))
         };
         findings.iter().filter_map(open).collect()
