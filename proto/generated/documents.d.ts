@@ -67,6 +67,7 @@ declare namespace documents {
   interface FirmwareKey {
     vendor: string;
     public_key: string;
+    is_authority: boolean;
   }
   interface FirmwareImage {
     models: string[];

@@ -224,6 +224,10 @@ pub struct FirmwareKey {
     /// Its SubjectPublicKeyInfo, as DER in base64.
     #[prost(string, tag = "2")]
     pub public_key: ::prost::alloc::string::String,
+    /// Whether it was trusted as a CA, so that the signers that it certifies count too.
+    #[prost(bool, tag = "3")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_authority: bool,
 }
 /// An approved version of firmware: a document of the kind `firmware`, named by the image's SHA-256.
 /// A version that was installed already and has no file is named `baseline-…`.

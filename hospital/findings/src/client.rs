@@ -3,6 +3,7 @@
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::limits::COLLECTOR_WAIT;
 use kms_client::Client;
 
 /// The collector of a cluster, under the identity of a client.
@@ -49,7 +50,8 @@ impl Findings {
             values: digests.to_vec(),
             ..v1::ListIndicatorsRequest::default()
         };
-        let mut listed = collector.list_indicators(request).await?;
+        let answer = collector.list_indicators(request);
+        let mut listed = inventory::within(&collector, COLLECTOR_WAIT, answer).await?;
 
         // A collector before 0.4.0 answers with as many of all indicators as fit.
         listed.indicators.retain(|it| digests.contains(&it.value));

@@ -82,6 +82,8 @@ pub struct KeyView {
     pub algorithm: &'static str,
     /// Of its SubjectPublicKeyInfo.
     pub sha256: String,
+    /// Whether the signers that it certifies are trusted too.
+    pub is_authority: bool,
     /// How many images it has signed.
     pub images: usize,
     pub author: String,
@@ -122,7 +124,7 @@ impl Approved {
             match &entry.stored.value {
                 Entry::Image(image) => images.push(with_value(&entry, (**image).clone())),
                 Entry::Key(key) => {
-                    if let Some(public) = PublicKey::decode(&key.public_key) {
+                    if let Some(public) = PublicKey::decode(key) {
                         approved
                             .keys
                             .push((with_value(&entry, key.clone()), public));
@@ -156,6 +158,7 @@ impl Approved {
                 vendor: vendor.clone(),
                 algorithm: public.algorithm(),
                 sha256,
+                is_authority: public.is_authority,
                 images,
                 author: key.stored.author.clone(),
                 written_ms: key.stored.written_ms,
@@ -232,7 +235,8 @@ impl Approved {
         }
         let signers = signature.verify(&image.sha256, file, self.key_of(image).as_slice())?;
         if signers.is_empty() {
-            let message = "the stored signature is not of this file; do not install it";
+            let message = "the stored signature is not of this file, or its signer is no longer \
+                           trusted; do not install it";
             return Err(Error::new(Reason::VerifyFailed, message));
         }
         Ok(true)
@@ -268,9 +272,11 @@ impl Entry {
     ///
     /// `INVALID_ARGUMENT` for a private key, a chain, and an algorithm that Ward does not verify.
     pub fn key(vendor: &str, file: &[u8]) -> Result<Self, Error> {
+        let public = PublicKey::parse(file)?;
         Ok(Self::Key(FirmwareKey {
             vendor: vendor.trim().to_owned(),
-            public_key: PublicKey::parse(file)?.encode(),
+            public_key: public.encode(),
+            is_authority: public.is_authority,
         }))
     }
 
@@ -291,7 +297,7 @@ impl Entry {
             Self::Image(image) => image,
             Self::Key(key) => {
                 check_text("vendor", &key.vendor, NAME_BYTES_MAX)?;
-                let public = PublicKey::decode(&key.public_key);
+                let public = PublicKey::decode(key);
                 let sha256 = public
                     .ok_or_else(|| Error::invalid("the key is damaged"))?
                     .sha256();

@@ -134,7 +134,7 @@ fn effects(approved: &Approved, name: &str, entry: &Entry) -> Vec<String> {
     match entry {
         Entry::Image(image) => effects_of_image(approved, name, image),
         Entry::Key(key) => {
-            let Some(public) = PublicKey::decode(&key.public_key) else {
+            let Some(public) = PublicKey::decode(key) else {
                 return Vec::new();
             };
             let vendor = &key.vendor;
@@ -143,6 +143,9 @@ fn effects(approved: &Approved, name: &str, entry: &Entry) -> Vec<String> {
             let mut effects = vec![format!(
                 "trusts the {algorithm} key with the SHA-256 {sha256} for the models of {vendor}"
             )];
+            if key.is_authority {
+                effects.push(AUTHORITY.to_owned());
+            }
             for other in approved.keys().iter().filter(|other| other.id != name) {
                 if other.sha256 == sha256 {
                     effects.push(format!("warning: this is also the key of {}", other.vendor));
@@ -208,6 +211,8 @@ fn have_common_model(image: &FirmwareImage, other: &FirmwareImage) -> bool {
     })
 }
 
+const AUTHORITY: &str = "it is a CA, so this also trusts the signers that it certifies; it must be \
+    the vendor's own, and no public one";
 const VERIFIED: &str = "the signature of this SHA-256 is verified";
 const UNVERIFIED: &str = "warning: this signature cannot be verified without the file; `ward \
     firmware check` verifies it before each installation";

@@ -1,5 +1,4 @@
-//! Reads the signers of a detached CMS signature (RFC 5652, section 5). Its certificates are
-//! ignored, because keys are pinned.
+//! Reads the signers and certificates of a detached CMS signature (RFC 5652, section 5).
 
 use common::error::Error;
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512};
@@ -99,9 +98,21 @@ pub(super) fn signers(der: &[u8]) -> Result<Vec<Signer>, Error> {
     Ok(signers)
 }
 
+/// The certificates that it includes, in DER. Nothing of them is verified yet.
+pub(super) fn certificates(der: &[u8]) -> Vec<Vec<u8>> {
+    let fields = signed_data_fields(der).unwrap_or_default();
+    let set = fields.into_iter().find(|field| field.tag == CONTEXT_0);
+    let all = set.and_then(Element::children).unwrap_or_default();
+    all.iter().map(|it| it.encoded.to_vec()).collect()
+}
+
+fn signed_data_fields(der: &[u8]) -> Option<Vec<Element<'_>>> {
+    elements(der)?.first()?.child(1)?.child(0)?.children()
+}
+
 /// The fields of `encapContentInfo`, and the `signerInfos`.
 fn signed_data(der: &[u8]) -> Option<(Vec<Element<'_>>, Vec<Element<'_>>)> {
-    let fields = elements(der)?.first()?.child(1)?.child(0)?.children()?;
+    let fields = signed_data_fields(der)?;
     Some((fields.get(2)?.children()?, fields.last()?.children()?))
 }
 

@@ -1,8 +1,9 @@
-//! A vendor's public key. It is pinned: nothing else of its certificate counts.
+//! A vendor's public key. Of its certificate, it retains only whether that is of a CA.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use common::error::Error;
+use kms_client::documents::FirmwareKey;
 use ring::digest::{self, SHA256, SHA384, SHA512};
 use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use x509_parser::pem::Pem;
@@ -11,12 +12,15 @@ use x509_parser::prelude::{FromDer, SubjectPublicKeyInfo, X509Certificate};
 use crate::cms::{INTEGER, elements};
 use crate::pss;
 
+#[derive(Clone)]
 pub(super) struct PublicKey {
     /// Its SubjectPublicKeyInfo in DER.
     spki: Vec<u8>,
     /// The point of the curve, or modulus and exponent.
     material: Vec<u8>,
     kind: Kind,
+    /// Whether the signers that it certifies are trusted too.
+    pub(super) is_authority: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -42,23 +46,29 @@ impl PublicKey {
             1 => pem_contents(file).ok_or_else(no_key)?,
             _ => {
                 return Err(Error::invalid(
-                    "the file has several keys or certificates, and Ward follows no chain; use \
-                     only the certificate that signs the images",
+                    "the file has several keys or certificates; use only the one that signs the \
+                     images, or only that of the vendor's CA",
                 ));
             }
         };
         match X509Certificate::from_der(&der) {
-            Ok((_, certificate)) => Self::from_spki(certificate.public_key().raw),
+            Ok((_, certificate)) => Ok(Self {
+                is_authority: certificate.is_ca(),
+                ..Self::from_spki(certificate.public_key().raw)?
+            }),
             Err(_) => Self::from_spki(&der),
         }
     }
 
-    /// Reads what [`Self::encode`] wrote.
-    pub(super) fn decode(stored: &str) -> Option<Self> {
-        Self::from_spki(&STANDARD.decode(stored).ok()?).ok()
+    pub(super) fn decode(stored: &FirmwareKey) -> Option<Self> {
+        let der = STANDARD.decode(&stored.public_key).ok()?;
+        Some(Self {
+            is_authority: stored.is_authority,
+            ..Self::from_spki(&der).ok()?
+        })
     }
 
-    fn from_spki(der: &[u8]) -> Result<Self, Error> {
+    pub(super) fn from_spki(der: &[u8]) -> Result<Self, Error> {
         let (_, info) = SubjectPublicKeyInfo::from_der(der).map_err(|_| no_key())?;
         let material = info.subject_public_key.data.to_vec();
         let curve = info.algorithm.parameters.as_ref().map(|any| any.data);
@@ -79,6 +89,7 @@ impl PublicKey {
             spki: info.raw.to_vec(),
             material,
             kind,
+            is_authority: false,
         })
     }
 
@@ -127,13 +138,6 @@ impl PublicKey {
             Kind::Rsa => with(&signature::RSA_PKCS1_2048_8192_SHA256),
         }
     }
-}
-
-/// Whether a file has a certificate that may issue others. Its key may sign images all the same.
-#[must_use]
-pub fn is_authority(file: &[u8]) -> bool {
-    let der = pem_contents(file).unwrap_or_else(|| file.to_vec());
-    X509Certificate::from_der(&der).is_ok_and(|(_, certificate)| certificate.is_ca())
 }
 
 /// The first block of a PEM file, whatever its label.

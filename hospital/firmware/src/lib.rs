@@ -6,6 +6,7 @@
 //!
 //! * What each approval rests on: `approved.rs`
 //! * Which keys and signature algorithms are accepted: `key.rs`
+//! * Which signers below a vendor's CA count: `chain.rs`
 //! * The formats of signatures: `signature.rs`
 //! * Signed lists of digests: `checksums.rs`
 //! * The structure of a CMS signature, and its hashes: `cms.rs`
@@ -13,6 +14,7 @@
 //! * Whether a device runs an approved image, or may get one: `device.rs`
 
 mod approved;
+mod chain;
 mod change;
 mod checksums;
 mod cms;
@@ -27,6 +29,5 @@ pub use change::{Approver, Change};
 pub use checksums::decode_checksums;
 pub use device::{DeviceFirmware, InstalledVersion, check_models, model_hint};
 pub use image_file::ImageFile;
-pub use key::is_authority;
 pub use kms_client::documents::{FirmwareImage, FirmwareKey};
 pub use signature::Signature;

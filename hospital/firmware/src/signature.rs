@@ -7,6 +7,7 @@ use common::reason::Reason;
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
 use serde_json::Value;
 
+use crate::chain::signers_below;
 use crate::checksums::{Checksums, encodings};
 use crate::cms::{self, Signer};
 use crate::image_file::ImageFile;
@@ -83,7 +84,8 @@ impl Signature {
         (!self.checksums.is_empty()).then(|| Checksums::parse(&self.checksums))
     }
 
-    /// The positions of the keys that have signed the file with this SHA-256.
+    /// The positions of the keys that have signed the file with this SHA-256, or certified its
+    /// signer.
     ///
     /// # Errors
     ///
@@ -129,19 +131,24 @@ impl Signature {
             );
             return Err(Error::new(Reason::VerifyFailed, message));
         }
-        let has_signed = |position: &usize| {
-            let key = keys[*position];
+
+        let has_signed = |key: &PublicKey| {
             let mut all = signed.iter();
             all.any(|(signer, message)| key.verifies(signer.hash, message, &signer.value))
         };
-        Ok((0..keys.len()).filter(has_signed).collect())
+        let certificates = cms::certificates(&self.bytes);
+        let is_verified = |position: &usize| {
+            let key = keys[*position];
+            has_signed(key) || signers_below(key, &certificates).iter().any(has_signed)
+        };
+        Ok((0..keys.len()).filter(is_verified).collect())
     }
 
     /// The error if [`Self::verify`] finds no key, with the causes that Ward cannot distinguish.
     pub(super) fn unverified(&self) -> Error {
-        let mut message = "no trusted key verifies this signature: the signer's own key needs \
-            `ward firmware trust` (that of its CA is not enough), or the signature uses ECDSA \
-            with SHA-512"
+        let mut message = "no trusted key verifies this signature: the signer needs `ward \
+            firmware trust` (its CA is enough only for CMS that includes the certificates below \
+            it, if they permit code signing), or the signature uses ECDSA with SHA-512"
             .to_owned();
         // Attributes name the hash, and their digest has matched.
         if self.signers.iter().any(|it| it.attributes.is_none()) {

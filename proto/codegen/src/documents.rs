@@ -11,9 +11,10 @@ use crate::typescript;
 const FILES: [&str; 1] = ["ward/documents/v1/bodies.proto"];
 
 /// The fields that the released JSON leaves out, each with its condition.
-const OMITTED: [(&str, &str); 2] = [
+const OMITTED: [(&str, &str); 3] = [
     ("Class.first_written_ms", "Option::is_none"),
     ("Class.is_exact", "std::ops::Not::not"),
+    ("FirmwareKey.is_authority", "std::ops::Not::not"),
 ];
 
 pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {

@@ -49,6 +49,18 @@ cms sha512.sig rsa -in new.bin -outform DER -md sha512
 { printf '\377\376'; sha512sum old.bin new.bin | iconv -t UTF-16LE; } >SHA512SUMS
 openssl dgst -sha512 -sign rsa.key -out utf16.sig SHA512SUMS
 mkdir mixed; cp new.bin mixed/old.bin; cp new.bin mixed/renamed.bin
+key root rsa:2048; openssl pkey -in root.key -pubout -out root.pub; cp root.crt root.chain
+issue() { echo "$3" >$1.ext
+    openssl req -nodes -subj /CN=$1 -keyout $1.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 |
+        openssl x509 -req -CA $2.crt -CAkey $2.key -CAcreateserial -extfile $1.ext -out $1.crt
+    cat $1.crt $2.chain >$1.chain; cms $1.sig $1 -in new.bin -outform DER -certfile $2.chain; }
+code=extendedKeyUsage=codeSigning ca=basicConstraints=critical,CA:TRUE
+issue plain root ''; issue sub root $ca,pathlen:0; issue release sub $code
+issue server root extendedKeyUsage=serverAuth; issue cipher root keyUsage=keyAgreement
+issue critical root 1.2.3.4=critical,ASN1:NULL; issue below-plain plain $code
+issue deep sub $ca; issue too-deep deep $code
+cms no-sub.sig release -in new.bin -outform DER
+cms foreign.sig unknown -in new.bin -outform DER -certfile release.chain
 "#;
 
 const COSIGN: &str = "export COSIGN_PASSWORD=; cosign generate-key-pair
@@ -162,6 +174,7 @@ fn only_a_file_that_the_vendor_has_signed_reaches_a_device() {
         );
     }
     bad_input_is_refused(&site);
+    a_ca_verifies_its_signers_of_code(&site);
     every_format_is_verified(&site);
     models_and_versions_are_compared(&site);
     if is_installed("nginx") {
@@ -180,6 +193,10 @@ fn an_image_that_a_feed_lists_is_refused(site: &Site) {
     site.ok("advisory add isac.json", "");
 
     site.refused("firmware check new.bin --device pump-7", "(trojan)");
+    site.refused(
+        "firmware check new.bin --device pump-7 --without-feeds urgent",
+        "(trojan)",
+    );
     site.ok("firmware list", "(trojan)");
     site.ok("firmware check twin.bin --device vent-1", "approved for");
 }
@@ -211,7 +228,7 @@ fn bad_input_is_refused(site: &Site) {
     ] {
         site.refused(&add(file, signature), why);
     }
-    let printed = site.refused(&add("new.bin", "unknown.sig"), "its CA is not enough");
+    let printed = site.refused(&add("new.bin", "unknown.sig"), "its CA is enough only");
     assert!(!printed.contains("changed"), "{printed}");
     for file in ["mixed/old.bin", "mixed/renamed.bin"] {
         site.refused(
@@ -220,6 +237,29 @@ fn bad_input_is_refused(site: &Site) {
         );
     }
     site.ok("firmware list", "no image is approved");
+}
+
+fn a_ca_verifies_its_signers_of_code(site: &Site) {
+    let signed_by = |name: &str| add("new.bin", &format!("{name}.sig"));
+    site.ok("firmware trust Acme root.pub", "");
+    site.refused(&signed_by("plain"), "no trusted key");
+
+    site.ok("firmware trust Acme root.crt", "it is a CA");
+    for name in [
+        "server",
+        "cipher",
+        "critical",
+        "below-plain",
+        "too-deep",
+        "no-sub",
+        "foreign",
+    ] {
+        site.refused(&signed_by(name), "no trusted key");
+    }
+    for name in ["plain", "release"] {
+        site.ok(&signed_by(name), "signed by Acme");
+        site.ok("firmware check new.bin --device pump-7", "approved for");
+    }
 }
 
 fn every_format_is_verified(site: &Site) {
@@ -429,6 +469,7 @@ fn keys_and_images_take_two_operators_and_their_removal_one() {
         "firmware add --baseline --model P3 --version 4.1",
         &["not verified by Ward"],
     );
+    a_check_needs_the_collector_or_a_reason(&site);
     site.refused("firmware trust Borg borg.crt", "APPROVAL_REQUIRED");
     site.ok(
         &as_eve(&format!("firmware remove {sha256}")),
@@ -438,6 +479,15 @@ fn keys_and_images_take_two_operators_and_their_removal_one() {
     site.ok(
         &format!("firmware remove {twin:.12}"),
         "no other image names Acme P3",
+    );
+}
+
+fn a_check_needs_the_collector_or_a_reason(site: &Site) {
+    let check = "firmware check new.bin --device pump-7";
+    site.refused(check, "add --without-feeds REASON");
+    site.ok(
+        &format!("{check} --without-feeds urgent"),
+        "not compared with the feeds: urgent",
     );
 }
 

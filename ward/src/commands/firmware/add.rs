@@ -12,7 +12,7 @@ use common::text::counted;
 use findings::Findings;
 use firmware::{
     Approved, Approver, Change, Entry, FirmwareImage, ImageFile, Signature, check_models,
-    decode_checksums, is_authority,
+    decode_checksums,
 };
 use inventory::software_version::same_version;
 use inventory::{Row, Snapshot};
@@ -29,7 +29,7 @@ use crate::output::{Format, Output, print, print_note};
 pub(crate) struct TrustArguments {
     /// The vendor, as the inventory names it.
     vendor: String,
-    /// Its public key, or the certificate that signs its images; PEM or DER.
+    /// Its public key, the certificate that signs its images, or that of its own CA; PEM or DER.
     file: PathBuf,
 }
 
@@ -90,12 +90,6 @@ pub(super) async fn trust(
     let file = read_small(&arguments.file)?;
     let key = Entry::key(&arguments.vendor, &file);
     let key = key.map_err(|error| Failure::from(error).of(arguments.file.display()))?;
-    if is_authority(&file) {
-        print_note(
-            "warning: this is the certificate of a CA, and Ward trusts only its own key; if a \
-             certificate that it has issued signs the images, trust that one",
-        );
-    }
     print(format, &store(client, Change::new(approved, key)?).await?)
 }
 

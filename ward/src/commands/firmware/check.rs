@@ -35,6 +35,9 @@ pub(crate) struct CheckArguments {
     /// Accept a version that is older than a device's, or cannot be compared with it.
     #[arg(long, value_name = "REASON")]
     downgrade: Option<String>,
+    /// Accept it even if the collector cannot be read, so that it is compared with no feed.
+    #[arg(long, value_name = "REASON")]
+    without_feeds: Option<String>,
     /// If it is approved, copy it into this folder; another file of its name is not replaced.
     #[arg(long, value_name = "DIR")]
     copy_to: Option<PathBuf>,
@@ -48,6 +51,8 @@ struct Checked {
     image: ImageView,
     devices: Vec<Installation>,
     downgrade_reason: Option<String>,
+    /// Only if the feeds could not be read.
+    without_feeds_reason: Option<String>,
     copied_to: Option<String>,
 }
 
@@ -67,8 +72,10 @@ pub(super) async fn check(
     arguments: CheckArguments,
 ) -> Result<(), Failure> {
     let file = ImageFile::open(&arguments.file)?;
-    refuse_listed(client, file.sha256()).await?;
     let image = approved.check(&file).map_err(refusal)?;
+    let waiver = arguments.without_feeds.as_deref();
+    let without_feeds_reason = refuse_listed(client, file.sha256(), waiver).await?;
+
     let snapshot = Snapshot::load(client).await?;
     print_notices(&snapshot.notices, format);
     let reason = arguments
@@ -100,6 +107,7 @@ pub(super) async fn check(
         image,
         devices,
         downgrade_reason: reason,
+        without_feeds_reason,
         copied_to,
     };
     print(format, &checked)?;
@@ -180,6 +188,9 @@ impl Output for Checked {
                 "approved for {id} ({from} → {to}){}",
                 reason.unwrap_or_default()
             ));
+        }
+        if let Some(reason) = &self.without_feeds_reason {
+            lines.push(format!("not compared with the feeds: {reason}"));
         }
         lines.extend(
             self.copied_to

@@ -196,7 +196,8 @@ impl Output for Found {
                 (what, image.why.clone(), &image.author, image.written_ms)
             }
             Self::Key(key) => {
-                let what = format!("{} key of {}", key.algorithm, key.vendor);
+                let kind = if key.is_authority { "CA key" } else { "key" };
+                let what = format!("{} {kind} of {}", key.algorithm, key.vendor);
                 (
                     what,
                     format!("SHA-256 {}", key.sha256),
