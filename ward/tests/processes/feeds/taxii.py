@@ -88,12 +88,16 @@ class Collections(BaseHTTPRequestHandler):
             return self.answer(200, page(number, more=True, next=str(number + 1)))
         if (FOLDER / "repeat").exists():
             return self.answer(200, page(9, more=True, next="same"))
-        # Three pages, without `next`.
-        number = int(query.get("added_after", "2024-01-00")[8:10]) + 1
-        date = ("X-TAXII-Date-Added-Last", f"2024-01-{number:02}T00:00:00.000Z")
-        if number > 3:
+        # Three objects, on pages without `next`.
+        days = {1: 1, 2: 1, 3: 1} if name.startswith("equal") else {1: 1, 2: 2, 3: 3}
+        dates = {number: f"2024-01-{day:02}T00:00:00.000Z" for number, day in days.items()}
+        later = [number for number in dates if dates[number] > query.get("added_after", "")]
+        if not later:
             return self.answer(200, {})
-        self.answer(200, page(number, more=number < 3), [date])
+        sent = later[: 1 if name == "equal-single" else 2]
+        objects = [page(number)["objects"][0] for number in sent]
+        date = ("X-TAXII-Date-Added-Last", dates[sent[-1]])
+        self.answer(200, {"objects": objects, "more": sent != later}, [date])
 
 
 write_certificate()

@@ -103,6 +103,8 @@ fn bad_answers_remove_nothing(stack: &Stack, dir: &Path, server: SocketAddr, tok
         ("406", "does not support TAXII 2.1"),
         ("429", "fewer requests"),
         ("login", "login page"),
+        ("equal", "fill a whole page"),
+        ("equal-single", "fill a whole page"),
     ] {
         assert_refused(&add(collection, "bad"), "UNAVAILABLE", expected);
     }

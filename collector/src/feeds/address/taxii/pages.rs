@@ -40,7 +40,6 @@ pub(crate) struct Objects {
 struct Page {
     /// In JSON, with commas between them.
     objects: String,
-    count: usize,
     more: bool,
     next: String,
 }
@@ -106,7 +105,6 @@ impl Page {
         let more = json["more"].as_bool().unwrap_or(!next.is_empty());
         Some(Self {
             objects: objects.join(","),
-            count: objects.len(),
             more,
             next,
         })
@@ -150,7 +148,7 @@ async fn pages(
         }
         next = page.next;
         if next.is_empty() {
-            after = continuation(&after, added_after, page.count)?;
+            after = continuation(&after, added_after)?;
         }
         // medallion sends one `next` with all pages of a query, so that alone is no repetition.
         if !seen.insert((sha256(next.as_bytes()), after.clone(), digest)) {
@@ -166,12 +164,15 @@ async fn pages(
 }
 
 /// The `added_after` of the page that follows one without `next`. That one was requested with
-/// `after`, and has `count` objects up to the date `added_last`.
+/// `after`, and has objects up to the date `added_last`.
 ///
-/// More objects may have that date, so the pages overlap by it. Pages of one object cannot.
-fn continuation(after: &str, added_last: &str, count: usize) -> Result<String, FetchError> {
-    let Some(earlier) = just_before(added_last).filter(|_| count > 1) else {
-        return Ok(added_last.to_owned());
+/// More objects may have that date, so the pages overlap by it.
+fn continuation(after: &str, added_last: &str) -> Result<String, FetchError> {
+    let Some(earlier) = just_before(added_last) else {
+        return Err(FetchError::new(
+            "the server has more objects, but sends neither `next` nor a valid date to continue \
+             from; tell its operator",
+        ));
     };
 
     if earlier == after {
@@ -252,9 +253,10 @@ mod tests {
             ("2024-01-02T00:00:00Z", "2024-01-01T23:59:59.999Z"),
             ("2024-01-02T00:00:00.000120Z", "2024-01-02T00:00:00.000119Z"),
         ] {
-            assert_eq!(continuation("", last, 10).ok().as_deref(), Some(expected));
-            assert!(continuation(expected, last, 10).is_err());
+            assert_eq!(continuation("", last).ok().as_deref(), Some(expected));
+            assert!(continuation(expected, last).is_err());
         }
+        assert!(continuation("", "2024-01-02 00:00").is_err());
     }
 
     #[test]
