@@ -104,6 +104,31 @@ fn a_scan_ends_nothing_unless_a_port_of_the_host_has_answered() {
 }
 
 #[test]
+fn resets_close_a_port_only_if_they_are_of_the_host() {
+    for (reason, reset_ttl, open, is_closed) in [
+        ("reset", 63, vec![], false),
+        ("conn-refused", 0, vec![], false),
+        ("user-set", 64, vec![], false),
+        ("echo-reply", 64, vec![], false),
+        ("echo-reply", 63, vec![], true),
+        ("arp-response", 64, vec![], true),
+        ("reset", 63, vec![104], true),
+    ] {
+        let status = format!(r#"<status reason="{reason}" reason_ttl="63""#);
+        let state = format!(r#"<state state="closed" reason_ttl="{reset_ttl}"/>"#);
+        let ports = format!(r#"<ports><port protocol="tcp" portid="23">{state}</port>"#);
+        let later = scan(2, "", "1-1000", &open, None);
+        let later = later.replace("<status", &status).replace("<ports>", &ports);
+
+        let mut site = Site::new();
+        site.import(&scan(1, "", "23", &[23], None));
+        let (host, warnings) = site.import_with_warnings(&later);
+        let is_open = host.open_ports.iter().any(|port| port == "tcp/23");
+        assert_eq!([!is_open, warnings.is_empty()], [is_closed; 2], "{later}");
+    }
+}
+
+#[test]
 fn a_vulnerability_ends_when_its_script_runs_again_or_its_port_is_closed() {
     let vulnerable = scan(1, "--script vuln", "445", &[445], Some("State: VULNERABLE"));
     for (options, tested, open, output, remains) in [

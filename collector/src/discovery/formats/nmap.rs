@@ -23,6 +23,10 @@ struct Host {
     has_answered: bool,
     /// Whether a port was open or closed. ARP and ping may pass a firewall that stops all probes.
     has_port_answered: bool,
+    /// Whether a firewall on the path may have refused the probes in the host's name.
+    is_refusal_ambiguous: bool,
+    /// Of its answer to a ping. A refusal with the same TTL has come the same distance.
+    ping_ttl: Option<String>,
     address: Option<IpAddr>,
     mac: Option<String>,
     hostname: Option<String>,
@@ -188,7 +192,7 @@ impl Host {
                 self.time = text("endtime");
                 self.is_incomplete = text("timedout") == "true";
             }
-            b"status" => self.has_answered = text("state") == "up" && text("reason") != "user-set",
+            b"status" => self.read_status(tag),
             b"address" if text("addrtype") == "mac" => self.mac = unicast_mac(&text("addr")),
             b"address" => self.address = text("addr").parse().ok(),
             b"hostname" => self.hostname = Some(text("name")).filter(|name| is_hostname(name)),
@@ -196,7 +200,13 @@ impl Host {
                 self.port = Transport::parse(&text("protocol")).zip(text("portid").parse().ok());
                 self.is_incomplete |= self.port.is_none() && text("protocol") != "sctp";
             }
-            b"state" => self.read_port_state(&text("state")),
+            b"state" => {
+                let state = text("state");
+                if state == "closed" && self.ping_ttl == Some(text("reason_ttl")) {
+                    self.is_refusal_ambiguous = false;
+                }
+                self.read_port_state(&state);
+            }
             b"extraports" => {
                 self.has_port_results = true;
                 self.has_port_answered |= text("state") == "closed";
@@ -209,6 +219,22 @@ impl Host {
             b"script" => self.add_script(text("id"), &text("output")),
             _ => {}
         }
+    }
+
+    fn read_status(&mut self, tag: &BytesStart<'_>) {
+        let reason = text(tag, "reason");
+        self.has_answered = text(tag, "state") == "up" && reason != "user-set";
+        self.is_refusal_ambiguous = !reason.is_empty() && !DIRECT_REASONS.contains(&&*reason);
+        if reason == "echo-reply" {
+            self.ping_ttl = Some(text(tag, "reason_ttl")).filter(|ttl| !ttl.is_empty());
+        }
+    }
+
+    /// Whether the host itself has answered on a port.
+    fn was_reached(&self) -> bool {
+        let is_local = self.mac.is_some() || self.address.is_some_and(|it| it.is_loopback());
+        let is_own_answer = !self.open_ports.is_empty() || is_local || !self.is_refusal_ambiguous;
+        self.has_port_answered && is_own_answer
     }
 
     fn read_port_state(&mut self, state: &str) {
@@ -301,10 +327,10 @@ impl Host {
                 format!("only the first {HOST_PORTS_MAX} open ports of a host are stored");
             sink.summary.account.warn(warning);
         }
-        if self.has_port_results && !self.has_port_answered {
+        if self.has_port_results && !self.was_reached() {
             sink.summary.account.warn(NOT_REACHED.to_owned());
         }
-        self.is_incomplete |= !self.has_port_answered;
+        self.is_incomplete |= !self.was_reached();
         if run.has_script_timeout {
             Arc::make_mut(&mut self.scan.options).scripts.clear();
         }
@@ -337,8 +363,17 @@ fn is_hostname(name: &str) -> bool {
     (1..=253).contains(&name.len()) && name.bytes().all(is_allowed)
 }
 
-const NOT_REACHED: &str = "on some hosts no port has answered, so the scan resolves nothing for \
-    them: scan from where the firewall permits it, and include a port that they use";
+/// The reasons for `up` by which a host is on the scanner's link, or has accepted a connection.
+const DIRECT_REASONS: [&str; 4] = [
+    "arp-response",
+    "nd-response",
+    "localhost-response",
+    "syn-ack",
+];
+
+const NOT_REACHED: &str = "a firewall may have dropped or refused every probe of some hosts, so \
+    the scan resolves nothing for them: include a port that is open, or scan as root from their \
+    own subnet";
 
 const RUN_START: &str = "<nmaprun";
 const RUN_END: &str = "</nmaprun>";
