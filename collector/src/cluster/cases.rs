@@ -8,7 +8,7 @@ use std::time::Instant;
 use collector_api::finding::FindingState;
 use common::document::DocumentKind;
 use common::ids::{NAME_BYTES_MAX, is_id};
-use findings::evaluation::{Entry, Register, alarm_subject};
+use findings::evaluation::{Entry, Register, Violation, alarm_subject};
 use findings::host::StoredHosts;
 use findings::{Rating, Severity};
 use inventory::Row;
@@ -38,7 +38,7 @@ struct Latest {
     last_seen: LastSeen,
 }
 
-/// When an alarm, alert or contact with an indicator last occurred: by subject, then by device.
+/// When the cause of an alarm last occurred: by subject, then by device.
 type LastSeen = HashMap<String, HashMap<String, u64>>;
 
 impl Cases {
@@ -89,7 +89,12 @@ impl Cases {
     }
 
     /// A finding has only its first time, and stays open long after its last.
-    pub(crate) fn note_last_seen(&self, rows: &[Row], hosts: &StoredHosts) {
+    pub(crate) fn note_last_seen(
+        &self,
+        rows: &[Row],
+        hosts: &StoredHosts,
+        violations: &[(&Row, Violation)],
+    ) {
         let mut last_seen = LastSeen::new();
         let mut note = |subject: &str, id: String, time_ms: u64| {
             let devices = last_seen.entry(subject.to_owned()).or_default();
@@ -111,6 +116,9 @@ impl Cases {
                 let id = id.unwrap_or_else(|| format!("?{address}"));
                 note(&contact.indicator, id, contact.peer.last_seen_ms);
             }
+        }
+        for (row, violation) in violations {
+            note(&violation.subject, row.id.clone(), violation.time_ms);
         }
         self.locked().last_seen = last_seen;
     }
@@ -309,9 +317,36 @@ mod tests {
                 }],
                 ..Row::default()
             };
-            cases.note_last_seen(&[row], &StoredHosts::default());
+            cases.note_last_seen(&[row], &StoredHosts::default(), &[]);
             let page = page(&cases);
             assert_eq!(page.contains("_without_case"), is_called, "{page}");
+        }
+    }
+
+    #[test]
+    fn a_violation_that_recurs_after_the_closing_is_in_no_case() {
+        let entry = alarm("segment-violation", "high", FindingState::Open);
+        let case = CaseSummary {
+            closed_ms: 400,
+            devices: entry.occurrences.keys().cloned().collect(),
+            ..CaseSummary::default()
+        };
+        let coverage = Coverage::of([&case].into_iter());
+        let row = Row {
+            id: "pump-1".to_owned(),
+            ..Row::default()
+        };
+
+        for (time_ms, expected) in [(400, 0), (401, 1)] {
+            let violation = Violation {
+                subject: entry.finding.subject.clone(),
+                time_ms,
+                has_passed_firewall: true,
+            };
+            let cases = Cases::default();
+            cases.note_last_seen(&[], &StoredHosts::default(), &[(&row, violation)]);
+            let count = coverage.count_uncovered(&entry, &cases.locked().last_seen);
+            assert_eq!(count, expected);
         }
     }
 

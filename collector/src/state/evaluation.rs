@@ -11,7 +11,7 @@ use common::reason::Reason;
 use common::time::DAY_MS;
 use findings::Rating;
 use findings::evaluation::{
-    Identities, Input, Register, evaluate, list, matched_products, observed_devices,
+    Identities, Input, Register, Violation, evaluate, list, matched_products, observed_devices,
     own_address_warnings, refused, totals,
 };
 use findings::limits::OCCURRENCES_MAX;
@@ -328,7 +328,9 @@ impl Collector {
             decisions: &declarations.decisions,
             now_ms,
         };
-        self.cases.note_last_seen(&input.snapshot.rows, &hosts);
+        let violations = Violation::all(&input);
+        self.cases
+            .note_last_seen(&snapshot.rows, &hosts, &violations);
         let update = evaluate(&self.evaluator.register(), &input, patches, &clock);
         if !update.is_empty() {
             self.save(|store| store.save_findings(&update, now_ms))?;

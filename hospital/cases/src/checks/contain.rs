@@ -139,7 +139,7 @@ fn grace_ms(subject: &Subject<'_>, address: IpAddr) -> u64 {
     CLOCK_RESOLUTION_MS
 }
 
-fn crossings(traffic: &Traffic, id: &str) -> Vec<Crossing> {
+pub(super) fn crossings(traffic: &Traffic, id: &str) -> Vec<Crossing> {
     let addresses = traffic.addresses.get(id).into_iter().flatten();
     let hosts = addresses.filter_map(|it| traffic.hosts.get(it));
     hosts.flat_map(Crossing::of_host).collect()

@@ -23,7 +23,7 @@ pub(super) struct Sources {
     /// Without the devices that have never had an order.
     pub(super) orders: HashMap<String, Known<Orders>>,
     pub(super) traffic: Known<Traffic>,
-    /// Only what `restrict` permits depends on them.
+    /// What `restrict` permits depends on them, and which traffic fails the watch.
     pub(super) segments: Known<Plan>,
     pub(super) images: Known<Vec<ImageView>>,
     /// When the oldest password in use was written; 0 if one has no confirmed value.

@@ -8,7 +8,7 @@ use common::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use firmware::{Basis, ImageView};
 use inventory::Field;
 use inventory::testing::{NOW_MS, Site};
-use kms_client::documents::{CaseEntry, StepResult};
+use kms_client::documents::{CaseEntry, CaseFinding, StepResult};
 use kms_client::model::{ContainLevel, Containment};
 use segments::{Plan, Rules};
 
@@ -330,6 +330,30 @@ fn the_watch_needs_time_and_reports_and_fails_on_an_alarm_or_a_further_contact()
     };
     scene.sources().alarms = Ok(HashMap::from([("pump".to_owned(), vec![alarm])]));
     scene.expect(Check::Watch, State::Failed, "unusual volume");
+}
+
+#[test]
+fn the_watch_fails_if_a_violation_of_the_case_recurs() {
+    let mut scene = Scene::isolated();
+    scene.order(ContainLevel::Observe, RETURNED_MS);
+    let plan = scene.sources().segments.as_mut().unwrap();
+    plan.segments.push(Rules {
+        name: "icu".into(),
+        networks: vec![subnet(address())],
+        ..Rules::default()
+    });
+    scene.case.findings.push(CaseFinding {
+        rule: "segment-violation".into(),
+        subject: "icu/out/tcp/443/public".into(),
+        ..CaseFinding::default()
+    });
+
+    scene.answer(OPENED_MS, NOW_MS);
+    scene.expect(Check::Watch, State::Passed, "");
+    scene.answer(NOW_MS, NOW_MS);
+    scene.expect(Check::Watch, State::Failed, "that icu forbids");
+    scene.sources().segments = Err(unknown("no segments"));
+    scene.expect(Check::Watch, State::Unknown, "no segments");
 }
 
 #[test]

@@ -5,10 +5,11 @@ use std::time::Duration;
 use collector_api::alert::AlertKind;
 use common::networks::parse_network;
 use common::time::rounded;
+use findings::evaluation::Violation;
 use inventory::Row;
 use inventory::addresses::possible_hosts;
 
-use super::contain::returned_by_other;
+use super::contain::{crossings, returned_by_other};
 use super::facts::{INDICATOR, Known, known, unknown};
 use super::subject::Subject;
 use crate::lapse::date_and_second;
@@ -62,7 +63,7 @@ pub(super) fn watch(subject: &Subject<'_>) -> Known<Verdict> {
 }
 
 /// The first alarm, audited or refused message, alert of another tool, contact with an indicator,
-/// or new detection of a finding of the case between these times.
+/// violation of its segment, or new detection of a finding of the case between these times.
 pub(super) fn alarm(
     subject: &Subject<'_>,
     since_ms: u64,
@@ -114,7 +115,38 @@ pub(super) fn alarm(
 
     let is_watched = |(time_ms, _): &(u64, String)| *time_ms > since_ms && *time_ms < end_ms;
     let first = all.into_iter().filter(is_watched).min();
-    Ok(first.or_else(|| repetitions(row).filter(is_watched).min()))
+    let first = first.or_else(|| repetitions(row).filter(is_watched).min());
+    if first.is_some() {
+        return Ok(first);
+    }
+
+    // These are last, so that segments that cannot be read hide no other alarm.
+    let violations = violations(subject, since_ms)?;
+    Ok(violations.into_iter().filter(is_watched).min())
+}
+
+/// Forbidden traffic that has passed the firewall, or that is a finding of the case.
+fn violations(subject: &Subject<'_>, since_ms: u64) -> Known<Vec<(u64, String)>> {
+    let mut recent = crossings(known(&subject.sources.traffic)?, &subject.row.id);
+    recent.retain(|it| it.last_seen_ms > since_ms && !it.is_forwarded);
+
+    let mut all = Vec::new();
+    for crossing in recent {
+        let peer = crossing.connection.peer;
+        let rules = known(&subject.sources.segments)?.segment_of(crossing.connection.member);
+        let Some(rules) = rules.filter(|it| !it.contains(peer)) else {
+            continue;
+        };
+
+        for violation in Violation::of(rules, &crossing) {
+            let mut own = subject.case.findings.iter();
+            if violation.has_passed_firewall || own.any(|it| it.subject == violation.subject) {
+                let what = format!("it had traffic with {peer} that {} forbids", rules.name);
+                all.push((violation.time_ms, what));
+            }
+        }
+    }
+    Ok(all)
 }
 
 /// The return of a drill is no order, so an alarm that recurs after it has no event of its own.

@@ -41,4 +41,5 @@ pub use rule::Rule;
 pub use rules::advisory::{matched_products, with_scores};
 pub use rules::alarms::alarm_subject;
 pub use rules::old_password::passwords_of;
+pub use rules::segment_violation::Violation;
 pub use sources::observed_devices;

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use inventory::Row;
 use segments::{Crossing, Direction, Rules};
 
 use super::evidence::{detection, is_recent};
@@ -9,6 +10,50 @@ use super::members::Member;
 use crate::evaluation::detection::{Detection, Input};
 use crate::host::{is_network_service, is_private, port_class};
 use crate::severity::Severity;
+
+/// When a connection has last caused a finding. The finding itself has only its first time.
+pub struct Violation {
+    /// Of the finding.
+    pub subject: String,
+    pub time_ms: u64,
+    pub has_passed_firewall: bool,
+}
+
+impl Violation {
+    /// Those of all devices.
+    #[must_use]
+    pub fn all<'a>(input: &Input<'a>) -> Vec<(&'a Row, Self)> {
+        let mut all = Vec::new();
+        for member in Member::all(input) {
+            for crossing in member.crossings(input) {
+                let violations = Self::of(member.rules, &crossing).into_iter();
+                all.extend(violations.map(|violation| (member.row, violation)));
+            }
+        }
+        all
+    }
+
+    /// One for each finding that this connection causes.
+    #[must_use]
+    pub fn of(rules: &Rules, crossing: &Crossing) -> Vec<Self> {
+        let mut all = Vec::new();
+        if crossing.has_passed_firewall(rules) {
+            all.push(Self {
+                subject: subject(rules, crossing) + PASSED,
+                time_ms: crossing.answered_ms,
+                has_passed_firewall: true,
+            });
+        }
+        if rate(rules, crossing).is_some() {
+            all.push(Self {
+                subject: subject(rules, crossing),
+                time_ms: crossing.last_seen_ms,
+                has_passed_firewall: false,
+            });
+        }
+        all
+    }
+}
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     let mut detections = Vec::new();
