@@ -127,9 +127,9 @@ fn describe_absent(archives: &[Archive], query: &Query, headers: &mut HeaderMap)
             let found = found?;
             if found.gap.is_omission() {
                 headers.insert("x-ward-no-payloads", HeaderValue::from_static("true"));
-            } else {
-                gaps.insert((found.flow, found.gap.from_ms, found.gap.to_ms));
             }
+            // Omissions count too: a client that reads only this number takes 0 for a whole list.
+            gaps.insert((found.flow, found.gap.from_ms, found.gap.to_ms));
         }
     }
     headers.insert("x-ward-gaps", gaps.len().into());

@@ -33,6 +33,7 @@ fn a_patient_is_found_and_what_cannot_be_searched_is_named() {
     let mut stack = Stack::up(&["--nodes", "1", "--collector", "off", &routes[0], &routes[1]]);
 
     check_search(&stack, monitor);
+    check_shared_identifier(&stack, monitor);
     check_no_payloads(&mut stack, pump);
 
     json_of(&stack, "key disable device/mon-1");
@@ -86,6 +87,15 @@ fn check_search(stack: &Stack, monitor: SocketAddr) {
 
 fn check_exports(stack: &Stack, expected: &[Value]) {
     let sealed = stack.dir().join("found").display().to_string();
+    let keys = stack.dir().join("found-keys");
+    let options = format!("--out {sealed} --data-keys {}", keys.display());
+    let refusal = failure(stack, &format!("archive export {SEARCH} {options}"));
+    assert!(
+        refusal.contains("use --format readable") && !refusal.contains("PLANT"),
+        "{refusal}"
+    );
+    assert!(!keys.exists());
+
     text(stack, &format!("archive export {SEARCH} --out {sealed}"));
     let copied = json_lines(stack, &format!("archive list --archive-dir {sealed}"));
     assert_eq!(ids(&copied), ids(expected));
@@ -117,6 +127,50 @@ fn check_replay(stack: &Stack, expected: &[Value]) {
     let options = "--connection-per-message --yes --output json";
     let answers = json_lines(stack, &format!("{replay} {options}"));
     assert_eq!(ids(&answers), ids(expected));
+}
+
+fn check_shared_identifier(stack: &Stack, monitor: SocketAddr) {
+    let people = [
+        "PID|||PLANT7^^^A||Doe^Jo||19500101",
+        "PID|||PLANT7^^^B||Roe^Al||19800202",
+    ];
+    send_messages(monitor, &people.map(message));
+    wait_for("the objects", || (listed(stack).len() == 10).then_some(()));
+
+    // With the authority it is one person, so each of these archives has one.
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().display();
+    for authority in ["A", "B"] {
+        let search = format!("--patient PLANT7^^^{authority} --reason request-89");
+        text(
+            stack,
+            &format!("archive export {search} --out {dir}/{authority}"),
+        );
+    }
+
+    let receiver = Server::hl7();
+    let replay = "replay --device mon-1 --from 2000-01-01 --plaintext --connection-per-message";
+    let commands = [
+        format!("export --out {dir}/sealed"),
+        format!("export --out {dir}/readable --format readable"),
+        format!("export --out {dir}/both --archive-dir {dir}/A --archive-dir {dir}/B"),
+        format!("{replay} --yes --receiver {}", receiver.address),
+    ];
+    let commands = commands.map(|it| format!("archive {it} --patient PLANT7 --reason request-89"));
+    let folders = || fs::read_dir(folder.path()).unwrap().count();
+    for command in &commands {
+        let refusal = failure(stack, command);
+        for phrase in ["up to 2 people", "--from", "--allow-several-people"] {
+            assert!(refusal.contains(phrase), "{command}: {refusal}");
+        }
+        assert!(!refusal.contains("PLANT"), "{refusal}");
+    }
+    assert_eq!((folders(), receiver.connections()), (2, 0));
+
+    for command in &commands {
+        text(stack, &format!("{command} --allow-several-people"));
+    }
+    assert_eq!((folders(), receiver.connections()), (5, 2));
 }
 
 /// Restarts the stack without payloads of pump-3, whose route is `pump`.

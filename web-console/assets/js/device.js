@@ -393,18 +393,19 @@ function containment({ orders }) {
 }
 
 /** @param {DeviceData} data */
-function events({ events: all, history }) {
+function events({ events: all, history, without_payloads_at: cores }) {
   const others = all.filter(
     (it) => !["refused", "archive_gap", "alarm", "audited"].includes(it.kind),
   );
   const audited = all.filter((it) => it.kind === "audited");
+  const omission = `It archives no payloads at ${cores.join(", ")}: its traffic is only counted.`;
   return [
     eventCard(
       "Refusals",
       all.filter((it) => it.kind === "refused"),
     ),
     audited.length > 0 && eventCard("Forwarded in audit mode", audited),
-    eventCard("Gaps in the archive", history?.gaps),
+    eventCard("Gaps in the archive", history?.gaps, cores.length > 0 && note("info", omission)),
     eventCard("Other events", others),
   ];
 }
@@ -412,9 +413,11 @@ function events({ events: all, history }) {
 /**
  * @param {string} title
  * @param {collector.Event[] | undefined} all
+ * @param {import("./dom.js").Child} remark What no event shows. It replaces "None."
  */
-function eventCard(title, all) {
-  if (!all?.length) return card(title, "events brief", none(all ? "None." : "Not known."));
+function eventCard(title, all, remark = false) {
+  if (!all) return card(title, "events brief", remark, none("Not known."));
+  if (all.length === 0) return card(title, "events brief", remark || none("None."));
   const list = (/** @type {collector.Event[]} */ some) =>
     h(
       "ul",
@@ -431,7 +434,7 @@ function eventCard(title, all) {
     );
   const older = all.slice(EVENTS_SHOWN);
   const more = h("details", {}, h("summary", {}, count(older.length, "older event")), list(older));
-  return card(title, "events", list(all.slice(0, EVENTS_SHOWN)), older.length > 0 && more);
+  return card(title, "events", remark, list(all.slice(0, EVENTS_SHOWN)), older.length > 0 && more);
 }
 
 /** @param {DeviceData} data */

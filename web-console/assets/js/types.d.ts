@@ -233,6 +233,7 @@ interface DeviceData {
   events: collector.Event[];
   diagnosis: Diagnosis;
   history: { hours: Series[]; days: Series[]; gaps: collector.Event[] } | null;
+  without_payloads_at: string[];
   pending: { gateway: string; remaining_ms: number }[] | null;
   statement?: string;
   orders: { time_ms: number; action: string; by: string; case: string }[] | null;

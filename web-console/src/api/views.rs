@@ -78,6 +78,8 @@ struct Device {
     advice_steps: Vec<AdviceStep>,
     /// `None` if the collector did not answer.
     history: Option<History>,
+    /// The core gateways that are set to archive none of its payloads.
+    without_payloads_at: Vec<String>,
     #[serde(flatten)]
     orders: Orders,
     /// Those that are not resolved; `None` if the collector did not answer.
@@ -177,11 +179,14 @@ pub(super) async fn device(
 
     let rows = current.snapshot.rows.iter();
     let is_sibling = |it: &&Row| it.is_in_service() && it.fingerprint() == row.fingerprint();
+    let gateways = current.declared.gateways.iter();
+    let omitting = gateways.filter(|it| it.without_payloads.contains(&row.id));
     let device = Device {
         controls: controls_of(&current, &detail.row),
         advice_steps: detail.diagnosis.advice.steps().to_vec(),
         detail,
         history,
+        without_payloads_at: omitting.map(|it| it.id.clone()).collect(),
         orders,
         findings,
         buttons: state.actor(session)?.privileges.buttons(),

@@ -113,14 +113,19 @@ impl Searched {
                 counted(count, "object")
             ));
         }
-        if self.people > 1 {
-            warnings.push(format!(
-                "up to {} people may have this identifier: add its authority as \
-                 NUMBER^^^AUTHORITY, or select a device and a period",
-                self.people
-            ));
-        }
+        warnings.extend(self.ambiguity());
         warnings
+    }
+
+    /// If several people may have the identifier, a sentence that says how to select one.
+    pub fn ambiguity(&self) -> Option<String> {
+        (self.people > 1).then(|| {
+            format!(
+                "up to {} people may have this identifier: add its authority as \
+                 NUMBER^^^AUTHORITY, or select one person with --device, --from and --to",
+                self.people
+            )
+        })
     }
 }
 

@@ -90,8 +90,12 @@ impl NewFolder {
             ..=SINGLE_SYNCS_MAX => sync_tree(&self.partial),
             _ => File::open(&self.partial).and_then(|dir| Ok(rustix::fs::syncfs(dir)?)),
         };
-        let renamed = synced.and_then(|()| sys::file::rename(&self.partial, &self.path));
+        let renamed = synced.and_then(|()| fs::rename(&self.partial, &self.path));
         renamed.map_err(|error| unwritable(&self.path, error))?;
+
+        // If the name cannot be made durable, the folder is removed under that name.
+        self.partial.clone_from(&self.path);
+        sys::file::sync_dir(&self.path.join("..")).map_err(|error| self.unwritable(error))?;
         self.is_finished = true;
         Ok(())
     }
@@ -120,3 +124,31 @@ fn unwritable(path: &Path, error: io::Error) -> ExportError {
 
 /// For more files, one sync of the whole file system is faster.
 const SINGLE_SYNCS_MAX: u64 = 200;
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use envelope::id::ObjectId;
+
+    use super::*;
+
+    #[test]
+    fn a_failure_after_the_renaming_leaves_no_decrypted_file() {
+        let parent = std::env::temp_dir().join(format!("ward-{}", ObjectId::random()));
+        let set_mode = |mode| fs::set_permissions(&parent, fs::Permissions::from_mode(mode));
+        let mut folder = NewFolder::create(&parent.join("out")).unwrap();
+        folder.write("1.txt", |out| out.write_all(b"PID")).unwrap();
+
+        // Only root can open such a folder to sync it.
+        set_mode(0o300).unwrap();
+        let can_sync = File::open(&parent).is_ok();
+        assert_eq!(folder.finish().is_ok(), can_sync);
+        drop(folder);
+
+        set_mode(0o700).unwrap();
+        let remaining = fs::read_dir(&parent).unwrap().count();
+        fs::remove_dir_all(&parent).unwrap();
+        assert_eq!(remaining, usize::from(can_sync));
+    }
+}

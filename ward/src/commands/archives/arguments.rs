@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 use envelope::id::ArchiveId;
 
 use super::reason::ReasonArgument;
-use super::search::SearchArgument;
+use super::search::{PeopleArgument, SearchArgument};
 use super::selection::SelectionArguments;
 
 /// How strictly to check.
@@ -51,8 +51,13 @@ pub(crate) struct ExportArchiveArguments {
     pub(super) selection: SelectionArguments,
     #[command(flatten)]
     pub(super) search: SearchArgument,
+    #[command(flatten)]
+    pub(super) people: PeopleArgument,
     /// Have the KMS unwrap the data keys and write them to this file: anyone who has it can read
     /// the export, without Ward.
+    ///
+    /// The keys also open messages of these devices that were not selected, so this is refused with
+    /// --patient.
     #[arg(long, value_name = "FILE", conflicts_with = "readable")]
     pub(crate) data_keys: Option<PathBuf>,
     #[command(flatten)]

@@ -15,9 +15,10 @@ use serde_json::{Map, Value, json};
 use super::arguments::ExportArchiveArguments;
 use super::each;
 use super::known_devices;
-use super::open::archive;
+use super::open::{archive, locations};
 use super::search;
 use super::selection::{warn_of_payloads, warn_of_unknown_kinds};
+use crate::archive_location;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -44,7 +45,8 @@ pub(crate) async fn run(
     let mut searched = Searched::default();
     if let (Some(search), Some(client)) = (search, &client) {
         let reading = Reading::new(client, Purpose::Export, arguments.reason.text());
-        searched = search::restrict(&mut selection, search, reading).await?;
+        let found = search::restrict(&mut selection, search, &arguments.people, reading).await;
+        searched = found.map_err(|failure| failure.of("nothing was exported"))?;
     }
 
     let without_payloads = WithoutPayloads::read(archives, &query)?;
@@ -80,6 +82,24 @@ pub(crate) async fn run(
         ))),
         None => search::require_opened(&searched),
     }
+}
+
+/// Searches several archives as one before any is exported, in either format: each alone may have
+/// just one of the people who share an identifier.
+pub(super) async fn check_people_of_all_archives(
+    global: &GlobalOptions,
+    arguments: &ExportArchiveArguments,
+    search: &Search,
+) -> Result<(), Failure> {
+    let (query, _) = arguments.selection.query()?;
+    let opened = locations(global).into_iter().map(archive_location::open);
+    let archives = opened.collect::<Result<Vec<_>, _>>()?;
+    let selection = Selection::new(&archives, query)?;
+
+    let client = client(global)?;
+    let reading = Reading::new(&client, Purpose::Export, arguments.reason.text());
+    let searching = search.run(&selection, reading, search::report_progress, |_, _| Ok(()));
+    arguments.people.check(&Box::pin(searching).await?)
 }
 
 /// Writes the opened data keys as the reader in Python takes them.

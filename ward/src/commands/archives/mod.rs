@@ -93,6 +93,11 @@ impl ArchiveVerb {
         let Self::Export(export) = self else {
             return None;
         };
+        if export.search.is_given() && export.data_keys.is_some() {
+            let sentence = "--data-keys does not go with --patient, since the keys also open other \
+                            patients' messages: use --format readable instead of --data-keys";
+            return Some(sentence.to_owned());
+        }
         (export.format == ExportFormat::Readable && export.data_keys.is_some())
             .then(|| "--data-keys goes with --format encrypted alone".to_owned())
     }
@@ -133,6 +138,14 @@ fn export_each(global: &GlobalOptions, arguments: &ExportArchiveArguments) -> Re
     };
     let search = arguments.search.parse(&arguments.reason)?;
     let search = search.as_ref();
+
+    if let Some(search) = search
+        && open::locations(global).len() > 1
+        && !arguments.people.allow_several_people
+    {
+        let check = export::check_people_of_all_archives(global, arguments, search);
+        call_kms(global, check).map_err(|failure| failure.of("nothing was exported"))?;
+    }
 
     each::export(global, dir, |one, dir| {
         if arguments.readable.is_some() || arguments.format == ExportFormat::Readable {

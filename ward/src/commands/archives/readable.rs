@@ -40,7 +40,9 @@ pub(super) async fn run(
     warn_of_unknown_kinds(&kinds);
     kinds.require_match()?;
     let searched = match search {
-        Some(search) => search::restrict(&mut selection, search, reading()).await?,
+        Some(search) => search::restrict(&mut selection, search, &arguments.people, reading())
+            .await
+            .map_err(|failure| failure.of("nothing was exported"))?,
         None => Searched::default(),
     };
 

@@ -10,7 +10,7 @@ use clap::Args;
 use common::text::{counted, grouped};
 
 use super::reason::ReasonArgument;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::output::print_note;
 use crate::progress;
 
@@ -26,6 +26,10 @@ pub(super) struct SearchArgument {
 }
 
 impl SearchArgument {
+    pub(super) fn is_given(&self) -> bool {
+        self.patient.is_some()
+    }
+
     /// The identifier is checked here and not by clap, whose errors repeat the value.
     pub(super) fn parse(&self, reason: &ReasonArgument) -> Result<Option<Search>, Failure> {
         let typed = self.patient.as_deref();
@@ -40,15 +44,40 @@ impl fmt::Debug for SearchArgument {
     }
 }
 
-/// Restricts a selection to the patient's objects. Fails if none is found in an incomplete search.
+/// For the commands that hand out what a search has found.
+#[derive(Args, Debug)]
+pub(super) struct PeopleArgument {
+    /// Continue if several people may have the identifier, with the messages of all of them.
+    #[arg(long, requires = "patient")]
+    pub(super) allow_several_people: bool,
+}
+
+impl PeopleArgument {
+    /// Fails if several people may have the identifier, unless that is allowed.
+    pub(super) fn check(&self, searched: &Searched) -> Result<(), Failure> {
+        match searched.ambiguity() {
+            Some(sentence) if !self.allow_several_people => {
+                let remedy = "`ward archive list --patient` lists the messages, and \
+                              --allow-several-people continues with all of them";
+                Err(Failure::new(Reason::INVALID_ARGUMENT, sentence).and(remedy))
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+/// Restricts a selection to the patient's objects. Fails if none is found in an incomplete search,
+/// or if `people` does not allow what is found.
 pub(super) async fn restrict(
     selection: &mut Selection,
     search: &Search,
+    people: &PeopleArgument,
     reading: Reading<'_>,
 ) -> Result<Searched, Failure> {
     let mut subset = Subset::default();
     let found = |(_, object): &Listed, _: bool| subset.insert(object);
     let searched = Box::pin(search.run(selection, reading, report_progress, found)).await?;
+    people.check(&searched)?;
     warn(&searched);
 
     if searched.objects == 0 {

@@ -1,6 +1,7 @@
 //! The archive through the agent: what `ward archive` lists and gets, under the same policies.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 
 use serde_json::Value;
@@ -24,7 +25,7 @@ fn objects_are_listed_and_returned_by_policy_and_with_a_reason() {
     let first = format!("mon-1:hl7@{monitor}={}", hl7.address);
     let second = format!("ct-1:hl7@{scanner}={}", echo.address);
     let routes = ["--route", &first, "--route", &second];
-    let stack = Stack::up(&[&["--nodes", "1", "--collector", "off"], &routes[..]].concat());
+    let mut stack = Stack::up(&[&["--nodes", "1", "--collector", "off"], &routes[..]].concat());
     for number in 1..=3 {
         send_messages(monitor, &[message(number)]);
         wait_for_objects(&stack, 2 * number);
@@ -51,6 +52,8 @@ fn objects_are_listed_and_returned_by_policy_and_with_a_reason() {
         assert!(answer.status == 200 && answer.body == large, "{object}");
     }
     check_damage(&stack, &home, &of_scanner[0]);
+    drop(agent);
+    check_no_payloads(&mut stack, &home, monitor);
 }
 
 /// Also waits for the clock, so that later objects have another time.
@@ -169,6 +172,23 @@ fn check_damage(stack: &Stack, home: &Path, object: &Value) {
     bytes[position] ^= 1;
     fs::write(&segment, bytes).unwrap();
     get(&agent, object).assert_refused(500, "damaged");
+}
+
+/// Restarts the stack without payloads of mon-1, whose route is `monitor`.
+fn check_no_payloads(stack: &mut Stack, home: &Path, monitor: SocketAddr) {
+    stack.stop();
+    let path = stack.dir().join("core/gateway.toml");
+    let rule = "\n[[archive.device]]\nid = \"mon-1\"\npayloads = false\n";
+    fs::write(&path, fs::read_to_string(&path).unwrap() + rule).unwrap();
+    stack.start();
+    send_messages(monitor, &[message(4)]);
+
+    let agent = start(home, &stack.dir().join("core/archive"));
+    let answer = wait_for("the omission", || {
+        let answer = agent.get(&format!("{OBJECTS}?device=mon-1"));
+        (answer.header("x-ward-no-payloads") == Some("true")).then_some(answer)
+    });
+    assert_ne!(answer.header("x-ward-gaps").unwrap(), "0");
 }
 
 const OBJECTS: &str = "ward/archive/objects";

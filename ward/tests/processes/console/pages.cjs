@@ -155,6 +155,21 @@ async function editByKeyboardSurvivesLiveUpdates({ page }) {
   await page.getByRole("cell", { name: "BeneVision N1" }).waitFor();
 }
 
+async function gapCardNamesOmittedPayloads({ page }) {
+  const gaps = page.getByRole("region", { name: "Gaps in the archive" });
+  await gaps.getByText("None.").waitFor();
+  const device = /api\/device\?/;
+  const [response] = await Promise.all([page.waitForResponse(device), poll(page)]);
+  const field = '"without_payloads_at":';
+  const body = (await response.text()).replace(`${field}[]`, `${field}["core-9"]`);
+
+  await page.route(device, (route) => route.fulfill({ contentType: "application/json", body }));
+  await poll(page);
+  await gaps.getByText("It archives no payloads at core-9").waitFor();
+  assert.equal(await gaps.getByText("None.").count(), 0);
+  await page.unrouteAll({ behavior: "wait" });
+}
+
 async function containByClickEndsTheConnection({ page, monitor, listeners }) {
   const level = async () => (await wardJson("device describe mon-1")).containment.level;
   const dialog = page.getByRole("dialog");
@@ -480,6 +495,7 @@ support.run(
   overviewShowsNewAndRefusedDevicesWithoutReload,
   tableSearchesSortsAndExports,
   editByKeyboardSurvivesLiveUpdates,
+  gapCardNamesOmittedPayloads,
   containByClickEndsTheConnection,
   aSegmentShowsWhatItWouldBlock,
   aDeviceShowsItsSegmentFirmwareAlarmsAndRules,

@@ -11,7 +11,7 @@ use protocols::protocol::Protocol;
 
 use crate::commands::archives::merged::PartialArgument;
 use crate::commands::archives::reason::ReasonArgument;
-use crate::commands::archives::search::SearchArgument;
+use crate::commands::archives::search::{PeopleArgument, SearchArgument};
 use crate::commands::archives::selection::protocol_parser;
 use crate::route::DeviceName;
 use crate::time::TypedTime;
@@ -40,6 +40,8 @@ pub(crate) struct ReplayArguments {
     pub(super) protocol: Option<Protocol>,
     #[command(flatten)]
     pub(super) search: SearchArgument,
+    #[command(flatten)]
+    pub(super) people: PeopleArgument,
     /// Also send orders (ORM, RDE …), batches and unknown kinds. A second order can harm a patient.
     #[arg(long)]
     pub(super) include_orders: bool,

@@ -111,7 +111,8 @@ async fn select(
 
     if let Some(search) = arguments.search.parse(&arguments.reason)? {
         let client = client(global)?;
-        let searched = search::restrict(&mut selection, &search, reading(&client, arguments)).await;
+        let reading = reading(&client, arguments);
+        let searched = search::restrict(&mut selection, &search, &arguments.people, reading).await;
         let opened = searched.and_then(|searched| search::require_opened(&searched));
         opened.map_err(|failure| failure.of("nothing was sent"))?;
         print_note(
