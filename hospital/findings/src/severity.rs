@@ -38,7 +38,7 @@ impl Severity {
     }
 
     /// Reads a name; an unknown one is medium.
-    pub(crate) fn named(name: &str) -> Self {
+    pub fn named(name: &str) -> Self {
         let mut all = [Self::Low, Self::Unrated, Self::High, Self::Critical].into_iter();
         all.find(|it| it.as_str() == name).unwrap_or(Self::Medium)
     }
