@@ -246,7 +246,7 @@ pub enum Refusal {
     )]
     KeyOfOtherOperator,
     #[error(
-        "an id of an unknown account is revoked, and may be yours. If it is not, log in once \
+        "an id with your account's name is revoked, and may be yours. If it is not, log in once \
          with the other of `ward login` and the console, or let an administrator list your subject"
     )]
     LoginUnlinked,

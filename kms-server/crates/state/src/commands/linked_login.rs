@@ -78,9 +78,8 @@ impl LinkedLogin {
         subjects
     }
 
-    /// Whether a revoked id of an unknown account may be this account's. The proof that it is not
-    /// is another subject for the client that the revoked id used. It is demanded of a namesake,
-    /// and of every new account if the console can give it: not everybody has the tool.
+    /// Whether a revoked id of an unknown account has this account's name. A name links nothing,
+    /// but is a reason to demand proof: another subject for the client that the revoked id used.
     fn may_be_revoked(&self, index: &Index, account: &Account<'_>) -> bool {
         let own = self.subjects(index, account);
         let is_known = |kind: LoginKind| own.iter().any(|(known, _)| *known == kind);
@@ -96,21 +95,9 @@ impl LinkedLogin {
             return true;
         }
 
-        let provider = index.login_provider();
-        let has_console = provider.is_some_and(|it| !it.settings.console_client_id.is_empty());
-        let may_be_renamed = |person: &PersonRecord| {
-            let client = person.sessions.last().map(|session| session.kind);
-            has_console
-                && client == Some(LoginKind::Console)
-                && account.records.is_empty()
-                && index.has_present_issuer(person)
-                && index.is_revoked_operator(&person.operator)
-                && !index.is_listed_by_directory_id(&person.operator)
-        };
-
         index.people().any(|person| {
             let name = account_name(&person.operator).unwrap_or(&person.operator);
-            (name == self.login.account || may_be_renamed(person))
+            name == self.login.account
                 && !is_other_person(person)
                 && index.is_revoked_account(&person.subject, None)
         })

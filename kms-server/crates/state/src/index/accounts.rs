@@ -159,7 +159,7 @@ impl Index {
     }
 
     /// Whether administrators have stated the account of this id, and logins are compared with it.
-    pub(crate) fn is_listed_by_directory_id(&self, id: &str) -> bool {
+    fn is_listed_by_directory_id(&self, id: &str) -> bool {
         let provider = self.login_provider();
         let mut listings = provider.into_iter().flat_map(|it| &it.settings.subjects);
 
@@ -244,7 +244,7 @@ impl Index {
     }
 
     /// Whether the latest login under this id was at the provider's present address.
-    pub(crate) fn has_present_issuer(&self, person: &PersonRecord) -> bool {
+    fn has_present_issuer(&self, person: &PersonRecord) -> bool {
         let provider = self.login_provider();
         provider.is_some_and(|provider| provider.settings.bare_issuer() == person.issuer)
     }

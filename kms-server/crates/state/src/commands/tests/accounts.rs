@@ -156,7 +156,7 @@ fn a_revocation_from_before_the_links_holds_for_the_other_client() {
 }
 
 #[test]
-fn another_name_does_not_evade_a_revocation_at_the_console() {
+fn a_revocation_admits_newcomers_and_refuses_a_renamed_account_once_it_is_listed() {
     let mut state = hospital();
     edit(&mut state, |it| it.console_client_id.push_str("console"));
     let revoked = unlinked(&mut state, "1", Console).0;
@@ -167,9 +167,10 @@ fn another_name_does_not_evade_a_revocation_at_the_console() {
         renamed.decide(&state.index).err()
     };
 
-    assert_eq!(refusal(&state, "1"), Some(Refusal::LoginUnlinked));
+    assert_eq!(refusal(&state, "3"), None);
     linked(&mut state, "2", Console).unwrap();
     assert_eq!(refusal(&state, "2"), None);
+    assert_eq!(Vec::from_iter(state.index.unlinked_ids()), [&revoked]);
 
     list(&mut state, &[("tenant/1", revoked.as_str())]);
     assert_eq!(refusal(&state, "1"), Some(Refusal::IdentityRevoked));
