@@ -77,6 +77,7 @@ impl Ingest<'_> {
         for fact in facts {
             if device.fact(&fact.name).is_some() || device.current_facts().count() < FACT_NAMES_MAX
             {
+                self.check_former_identity(device_id, device, &fact);
                 self.add_fact(device_id, &mut device.facts, fact);
                 self.changes.details.insert(device_id.to_owned());
             }

@@ -19,8 +19,6 @@ impl Ingest<'_> {
         first_event: usize,
         has_new_fingerprint: bool,
     ) {
-        self.check_former_identities(device_id, device, first_event);
-
         let identifies = |name: &str| {
             [fact::MAC, fact::HL7_EUI64].contains(&name)
                 || (has_new_fingerprint && fingerprint::includes(name))

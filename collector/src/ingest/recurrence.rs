@@ -1,8 +1,7 @@
 //! Notices that a kind of message or an identity which has raised an alarm is used again.
 
 use collector_api::alarm::AlarmRule;
-use collector_api::event::EventKind;
-use collector_api::v1::{Activity, ConversationId};
+use collector_api::v1::{Activity, ConversationId, Fact};
 
 use super::clock::Clock;
 use super::{Ingest, validate};
@@ -31,26 +30,25 @@ impl Ingest<'_> {
         }
     }
 
-    /// Compares the changes of facts from `first_event` on with the alarms of the device.
-    pub(super) fn check_former_identities(
+    /// Compares a fact, before it is stored, with the alarms of the device. Events would not show
+    /// every return to a value: two values that alternate are not reported as changes.
+    pub(super) fn check_former_identity(
         &mut self,
         device_id: &str,
         device: &mut Device,
-        first_event: usize,
+        fact: &Fact,
     ) {
-        let events = self.changes.events[first_event..].iter();
-        let changes = events.filter(|it| it.is(EventKind::FactChanged));
-        let values: Vec<_> = changes.map(|it| (it.after.clone(), it.time_ms)).collect();
+        if !follows_other_value(device, fact) {
+            return;
+        }
 
-        for (value, time_ms) in values {
-            let position = device.alarms.iter().position(|alarm| {
-                alarm.is(AlarmRule::ChangedIdentity)
-                    && alarm.subject == value
-                    && alarm.time_ms >= self.history_start_ms(device_id)
-            });
-            if let Some(position) = position {
-                self.repeat(device_id, device, position, time_ms);
-            }
+        let position = device.alarms.iter().position(|alarm| {
+            alarm.is(AlarmRule::ChangedIdentity)
+                && alarm.subject == fact.value
+                && alarm.time_ms >= self.history_start_ms(device_id)
+        });
+        if let Some(position) = position {
+            self.repeat(device_id, device, position, self.time.ms);
         }
     }
 
@@ -79,6 +77,16 @@ impl Ingest<'_> {
         let is_later = time_ms > alarm.latest_ms() + AGE_TOLERANCE_MS;
         (is_of_device && is_later).then_some(position)
     }
+}
+
+/// Whether the device has stated another value of the fact since it last stated this one.
+fn follows_other_value(device: &Device, fact: &Fact) -> bool {
+    let mut values = device.facts.iter().filter(|it| it.name == fact.name);
+    let Some(current) = values.next() else {
+        return false;
+    };
+
+    current.value != fact.value || values.any(|other| other.last_seen_ms > current.last_seen_ms)
 }
 
 /// Each report has the age of the same message again, and the time that follows from it varies.
