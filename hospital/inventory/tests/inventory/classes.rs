@@ -135,7 +135,8 @@ fn a_kind_is_declared_or_of_the_class_and_is_filtered_searched_and_exported() {
         "ab"
     );
     let text = export::csv(&[&site.row("c")]);
-    let cells = text.lines().filter_map(|line| line.rsplit(',').nth(4));
+    // The position in the released export. New columns are added at the end.
+    let cells = text.lines().filter_map(|line| line.split(',').nth(31));
     assert_eq!(cells.collect::<Vec<_>>(), ["kind", "Injector"]);
 }
 
