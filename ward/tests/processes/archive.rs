@@ -228,6 +228,10 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
     ];
     assert_eq!(stack.json(&hold)["held"], true);
     let stats = stack.json(&["archive", "stats"]);
+    let archive = kms_client::archive::Archive::open(stack.dir()).unwrap();
+    for object in archive.list(Default::default()).unwrap() {
+        assert!(stats["from"].as_str().unwrap() <= object.unwrap().time.as_str());
+    }
     assert_eq!(stats["holds"][0]["device"], "mon-1");
     assert_eq!(stats["holds"][0]["reason"], "case 4711");
     stack.json(&[

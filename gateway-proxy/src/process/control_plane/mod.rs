@@ -294,7 +294,8 @@ impl ControlPlane {
         // Without an archive the job reports no data keys, which a former one may still have.
         let has_only_former = segments.is_none() && self.holds.may_have_segments();
         if !has_only_former {
-            let rewrap = rewrap::start(segments.clone(), |stopped| self.blocking_kms(stopped))?;
+            let kms = |stopped| self.blocking_kms(stopped);
+            let rewrap = rewrap::start(segments.clone(), self.upload.is_some(), kms)?;
             self.jobs.push(rewrap);
         }
         if let (Some(segments), Some(settings)) = (segments, self.upload.take()) {

@@ -9,5 +9,6 @@ pub mod kms;
 pub mod retention;
 pub mod rewrap;
 pub mod upload;
+mod upload_record;
 
 pub use job::RunningJob;

@@ -74,7 +74,7 @@ impl KeyCache {
         let answer = self.answers.get(&info.data_key_id);
         let answer = answer.ok_or_else(|| keyless(info))?;
         Ok(DataKey {
-            secret: answer.secret.as_ref().map_err(copy_of)?,
+            secret: answer.secret.as_ref().map_err(|it| refusal_for(info, it))?,
             context: &answer.key.context,
         })
     }
@@ -201,6 +201,18 @@ async fn unwrap_batch(
         }
     }
     unwrap_each(source, keys).await
+}
+
+/// Names the key in a refusal for its state. The KMS does not, and an archive has many keys.
+fn refusal_for(info: &ObjectInfo, refusal: &Error) -> Error {
+    let is_for_state = matches!(
+        refusal.reason(),
+        Reason::KeyDisabled | Reason::VersionDisabled | Reason::VersionTooOld
+    );
+    if !is_for_state {
+        return copy_of(refusal);
+    }
+    refusal.reworded(format!("device/{}: {}", info.device, refusal.message()))
 }
 
 fn keyless(info: &ObjectInfo) -> Error {

@@ -186,6 +186,26 @@ impl Archive {
         matches!(self.files, ArchiveLocation::Store(_))
     }
 
+    /// The segments that this folder lacks, and that are read from its gateway's store instead.
+    ///
+    /// # Errors
+    ///
+    /// `STORAGE` when the folder cannot be read.
+    pub fn moved_segments(&self) -> Result<Vec<u64>> {
+        if self.is_in_store() {
+            return Ok(Vec::new());
+        }
+
+        let mut moved = Vec::new();
+        for sequence in self.files.segments()? {
+            let is_stored = self.files.is_stored(sequence);
+            if is_stored.map_err(|error| self.files.unreadable_segment(sequence, error))? {
+                moved.push(sequence);
+            }
+        }
+        Ok(moved)
+    }
+
     /// Reads segments that were moved out of this archive's folder in `store`.
     #[must_use]
     pub fn with_store(mut self, store: Arc<dyn Store>) -> Self {

@@ -35,7 +35,7 @@ pub struct SignatureReport {
     pub good: u64,
     /// Closed segments without a signature.
     pub missing: Vec<u64>,
-    /// Segments that are not what was signed, or not signed by the key that is expected.
+    /// Segments that are not what was signed, or whose signature is damaged or of another key.
     pub wrong: Vec<u64>,
 }
 
@@ -55,9 +55,8 @@ impl SignatureReport {
 }
 
 impl Archive {
-    /// Reads every closed segment and compares it with what was signed of it. In a folder, the
-    /// newest one of each series may still be written and is skipped; in a store it may not be
-    /// signed yet.
+    /// Reads every closed segment and compares it with what was signed of it. The newest one of
+    /// a series needs a signature once the ledger has it.
     ///
     /// # Errors
     ///
@@ -69,11 +68,12 @@ impl Archive {
         let mut known = BTreeMap::from([(primary.key_version, Some(primary))]);
         let segments = self.files.segments()?;
         let newest = newest_of_each(&segments);
+        let has_ledger = self.id()?.is_some();
+        let unclosed = self.unclosed_segments()?;
+
         for sequence in segments {
             let is_newest = newest.get(&Series::of(sequence)) == Some(&sequence);
-            if is_newest && self.files.dir().is_some() {
-                continue;
-            }
+            let may_be_open = is_newest && (!has_ledger || unclosed.contains(&sequence));
 
             let checked = self.check_signature(sequence, keys, &mut known).await;
             // The gateway may have deleted it since the folder was listed.
@@ -82,7 +82,7 @@ impl Archive {
             }
             match checked? {
                 Checked::Good => found.good += 1,
-                Checked::Missing if is_newest => {}
+                Checked::Missing if may_be_open => {}
                 Checked::Missing => found.missing.push(sequence),
                 Checked::Wrong => found.wrong.push(sequence),
             }
@@ -97,9 +97,14 @@ impl Archive {
         keys: &impl PublicKeySource,
         known: &mut BTreeMap<KeyVersion, Option<PublicKey>>,
     ) -> Result<Checked> {
-        let Some(signed) = self.signed(sequence)? else {
+        let Some(bytes) = self.read_signature(sequence)? else {
             return Ok(Checked::Missing);
         };
+        let signed = SignedStatement::decode(&bytes).ok();
+        let Some(signed) = signed.filter(|it| it.statement.sequence == sequence) else {
+            return Ok(Checked::Wrong);
+        };
+
         let version = signed.key_version;
         if let Entry::Vacant(unknown) = known.entry(version) {
             let key = match keys.public_key(Some(version)).await {
@@ -120,8 +125,8 @@ impl Archive {
         })
     }
 
-    /// The signature beside a segment; one that cannot be read is none.
-    fn signed(&self, sequence: u64) -> Result<Option<SignedStatement>> {
+    /// The file with a segment's signature, if there is one.
+    fn read_signature(&self, sequence: u64) -> Result<Option<Vec<u8>>> {
         let name = signature_name(sequence);
         let mut bytes = Vec::new();
         let read = self.files.open(&name).and_then(|file| {
@@ -129,12 +134,10 @@ impl Archive {
             file.read_to_end(&mut bytes)
         });
         match read {
-            Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(unreadable(&self.files.path(&name), error)),
+            Ok(_) => Ok(Some(bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(unreadable(&self.files.path(&name), error)),
         }
-        let signed = SignedStatement::decode(&bytes).ok();
-        Ok(signed.filter(|signed| signed.statement.sequence == sequence))
     }
 
     fn is_as_signed(&self, signed: &SignedStatement) -> Result<bool> {
@@ -158,6 +161,11 @@ const NOT_SIGNED: [io::ErrorKind; 2] = [io::ErrorKind::InvalidData, io::ErrorKin
 const SIGNATURE_BYTES_MAX: u64 = 1_024;
 
 fn is_signed_by(signed: &SignedStatement, key: &PublicKey) -> bool {
+    // The signature does not cover these two.
+    if signed.key_id != key.key_id || signed.key_version != key.key_version {
+        return false;
+    }
+
     let algorithm = match key.key_type {
         KeyType::Ed25519 => Algorithm::Ed25519,
         KeyType::EcdsaP256 => Algorithm::EcdsaP256,

@@ -194,6 +194,7 @@ impl ArchiveWriter {
             format: Arc::new(Mutex::new(settings.format)),
             damage: Arc::default(),
             archived_devices: Arc::default(),
+            rewrapped: Arc::default(),
             known: settings.known.clone(),
             fault: destination.fault.clone(),
             awaits_space: destination.awaits_space.clone(),

@@ -2,7 +2,7 @@
 //! side-cars, so each side-car has one writer at any time, and the retention job deletes them once
 //! they have expired.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,6 +33,8 @@ pub struct SegmentFolder {
     pub(super) awaits_space: Arc<AtomicBool>,
     /// Devices that were found in closed segments, until they are taken.
     pub(super) archived_devices: Arc<Mutex<HashSet<DeviceId>>>,
+    /// Segments whose side-cars were replaced, until the upload job takes them.
+    pub(super) rewrapped: Arc<Mutex<BTreeSet<u64>>>,
     pub(super) queue: Arc<QueueSender>,
     pub(super) backpressure: Arc<Backpressure>,
 }
@@ -123,6 +125,18 @@ impl SegmentFolder {
         devices
             .unwrap_or_else(PoisonError::into_inner)
             .extend(found);
+    }
+
+    pub(crate) fn note_rewrapped(&self, sequence: u64) {
+        let rewrapped = self.rewrapped.lock();
+        rewrapped
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(sequence);
+    }
+
+    pub(crate) fn take_rewrapped(&self) -> BTreeSet<u64> {
+        let rewrapped = self.rewrapped.lock();
+        std::mem::take(&mut *rewrapped.unwrap_or_else(PoisonError::into_inner))
     }
 
     /// What blocks flows, and the rules of the archive.

@@ -52,8 +52,8 @@ pub(crate) fn run(
         known_devices::check(std::slice::from_ref(&archive), &order.device);
     } else if was_held {
         print_note(
-            "what has expired during the hold is deleted within seconds, and a key that is due is \
-             destroyed",
+            "what has expired during the hold is deleted within about a minute, and from an S3 \
+             store within about an hour; a key that is due is destroyed within seconds",
         );
     } else {
         print_note(format_args!("warning: {} was not held", order.device));

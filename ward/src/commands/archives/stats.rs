@@ -1,7 +1,7 @@
 //! `ward archive stats`: what there is of which device, what was deleted, what is held. Needs no
 //! KMS.
 
-use archive::reader::{Counts, Query, Stats};
+use archive::reader::{Archive, Counts, Query, Stats};
 use archive_access::selection::absent::WithoutPayloads;
 use common::text::counted;
 use common::time::rfc3339_or_unknown;
@@ -23,7 +23,10 @@ pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     let archive = archive(global)?;
     let holds = archive.holds()?;
     let holds = holds.into_values().map(HoldView::from).collect();
-    let (stats, damage) = archive.stats_and_damage()?;
+    let (mut stats, damage) = archive.stats_and_damage()?;
+    if let Some(first_ms) = first_object_ms(&archive)? {
+        stats.held.from_ms = stats.held.from_ms.map(|it| it.min(first_ms));
+    }
     let without_payloads = WithoutPayloads::read(&[archive], &Query::default())?;
 
     let view = StatsView::new(stats, holds, without_payloads);
@@ -31,6 +34,22 @@ pub(crate) fn run(global: &GlobalOptions) -> Result<(), Failure> {
     warn_of_payloads(&view.without_payloads);
     damage.map_or(Ok(()), |error| Err(error.into()))
 }
+
+/// A segment is begun a little after its first objects have arrived. Nothing is downloaded for
+/// their time, so that a folder can be counted while its store is away.
+fn first_object_ms(archive: &Archive) -> Result<Option<u64>, Failure> {
+    if archive.is_in_store() || !archive.moved_segments()?.is_empty() {
+        return Ok(None);
+    }
+
+    // The counts report damage.
+    let objects = archive.query(Query::default()).into_iter().flatten();
+    let first = objects.take(FIRST_OBJECTS).flatten();
+    Ok(first.map(|it| it.time_ms()).min())
+}
+
+/// How many objects are compared, since a list is only roughly in the order of time.
+const FIRST_OBJECTS: usize = 1_024;
 
 /// An archive at a glance, as shown.
 #[derive(Serialize)]

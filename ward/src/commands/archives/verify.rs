@@ -7,6 +7,7 @@ use archive_access::reading::Reading;
 use archive_access::selection::absent::WithoutPayloads;
 use common::archive_read::Purpose;
 use common::status::Status;
+use common::text::counted;
 use common::time::rfc3339_or_unknown;
 use envelope::segment::segment_name;
 use kms_client::Client;
@@ -45,6 +46,7 @@ pub(crate) async fn run(
     let mut found = ReportView::new(&structure, &report);
     found.separate_omissions(&archive)?;
     found.unclosed_segments = archive.unclosed_segments()?.len() as u64;
+    found.segments_in_store = archive.moved_segments()?.len() as u64;
     found.lost = lost;
     found.decrypted = decrypts;
     if !decrypts {
@@ -134,10 +136,13 @@ fn refuse_unfinished(
         )));
     }
     if let Some(why) = report.withheld_why {
-        return Err(Failure::from(why).of(format!(
+        let failure = Failure::from(why).of(format!(
             "no damage was found, and {withheld} objects were not checked since the KMS refuses \
              their keys"
-        )));
+        ));
+        return Err(failure.and(
+            "if that is intended, as after an erasure, verify with --gateway ID --no-decrypt",
+        ));
     }
     match not_compared {
         Some(why) => Err(why.of(
@@ -166,6 +171,7 @@ pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
     found.compare_ledger(LedgerView::alone(&archive)?);
     found.separate_omissions(&archive)?;
     found.unclosed_segments = archive.unclosed_segments()?.len() as u64;
+    found.segments_in_store = archive.moved_segments()?.len() as u64;
     found.checked_until = EndView::of(&archive, begun_ms)?;
     found.truncated = structure.truncated;
     found.finished = false;
@@ -180,15 +186,18 @@ pub(crate) fn without_kms(global: &GlobalOptions) -> Result<(), Failure> {
 }
 
 fn damage(found: &ReportView) -> Failure {
+    // A place that cannot be read counts as one failure, however many objects it had.
+    let objects = if found.findings.iter().any(|it| it.object_id.is_none()) {
+        "an unknown number of".to_owned()
+    } else {
+        (found.failed - found.lost.count()).to_string()
+    };
+
     let sentence = format!(
-        "{} objects do not open, {} places are damaged, {} objects lack their beginning, \
+        "{objects} objects do not open, {} places are damaged, {} objects lack their beginning, \
          {} their key, {} streams have bytes that nothing covers: restore the damaged files from \
          a copy",
-        found.failed - found.lost.count(),
-        found.damaged,
-        found.orphans,
-        found.keyless,
-        found.uncovered
+        found.damaged, found.orphans, found.keyless, found.uncovered
     );
     let failure = Failure::new(Reason::OPEN_FAILED, sentence);
     // Without decryption only the ledger knows the file.
@@ -228,6 +237,8 @@ struct ReportView {
     deleted_segments: u64,
     /// Segments that the ledger does not have yet: their ends cannot be checked.
     unclosed_segments: u64,
+    /// Segments that the folder lacks, and that are read from the gateway's store.
+    segments_in_store: u64,
     /// Null where there was no last segment to read.
     checked_until: Option<EndView>,
     /// Null where there is no ledger, as in an export.
@@ -283,7 +294,8 @@ impl SignaturesView {
     fn refuse(&self) -> Result<(), Failure> {
         let sentence = match (self.wrong.first(), self.missing.first()) {
             (Some(first), _) => format!(
-                "{} segments are not what was signed, the first is {first}: restore them from a copy",
+                "{} segments are not what was signed, or their signatures are damaged or of \
+                 another key, the first is {first}: restore them and their .sig files from a copy",
                 self.wrong.len()
             ),
             (None, Some(first)) => format!(
@@ -336,6 +348,7 @@ impl ReportView {
             uncovered: structure.uncovered,
             deleted_segments: structure.deleted,
             unclosed_segments: 0,
+            segments_in_store: 0,
             checked_until: None,
             ledger: None,
             signatures: None,
@@ -396,6 +409,29 @@ impl ReportView {
         }
     }
 
+    /// One line for consecutive findings of one cause, such as a missing side-car.
+    fn finding_lines(&self) -> String {
+        let is_same = |one: &FindingView, next: &FindingView| {
+            one.what == next.what && one.object_id.is_some() == next.object_id.is_some()
+        };
+
+        let mut text = String::new();
+        for group in self.findings.chunk_by(is_same) {
+            let first = &group[0];
+            text.push_str(first.object_id.as_deref().unwrap_or("a place"));
+            if group.len() > 1 {
+                text.push_str(&format!(" and {} more", group.len() - 1));
+            }
+            text.push_str(&format!(": {}\n", first.what));
+        }
+
+        let listed = self.lost.count() + self.findings.len() as u64;
+        if self.failed > listed {
+            text.push_str(&format!("not listed: {} more\n", self.failed - listed));
+        }
+        text
+    }
+
     fn is_damaged(&self) -> bool {
         let counts = [self.damaged, self.orphans, self.keyless, self.uncovered];
         self.failed > self.lost.count() || counts.iter().any(|count| *count > 0)
@@ -446,17 +482,37 @@ impl Output for ReportView {
                 end.bytes, end.segment, end.time
             ));
         }
-        for finding in &self.findings {
-            let object = finding.object_id.as_deref().unwrap_or("a place");
-            text.push_str(&format!("{object}: {}\n", finding.what));
+        if self.segments_in_store > 0 {
+            text.push_str(&format!(
+                "this folder is not a whole copy: it needs its S3 store for {}\n",
+                counted(self.segments_in_store, "segment")
+            ));
         }
-        text
+        text + &self.finding_lines()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_cause_has_one_line_and_a_place_is_not_counted_as_an_object() {
+        let finding = |object: Option<&str>| FindingView {
+            object_id: object.map(str::to_owned),
+            reason: "STORAGE".to_owned(),
+            what: "missing".to_owned(),
+        };
+        let mut found = ReportView::new(&StructureReport::default(), &VerifyReport::default());
+        found.failed = 3;
+        found.findings = [Some("a"), Some("b"), None].map(finding).into();
+
+        assert_eq!(
+            found.finding_lines(),
+            "a and 1 more: missing\na place: missing\n"
+        );
+        assert!(damage(&found).sentence().starts_with("an unknown number"));
+    }
 
     #[test]
     fn gaps_are_counted_when_nothing_is_decrypted() {

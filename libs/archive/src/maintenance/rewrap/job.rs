@@ -113,7 +113,10 @@ impl Job {
         RewrapProgress {
             key_id,
             number,
-            left: left.closed.saturating_add(left.open),
+            left: left
+                .closed
+                .saturating_add(left.open)
+                .saturating_add(left.stored),
             leased: !self.settled,
             cursor,
             failed,

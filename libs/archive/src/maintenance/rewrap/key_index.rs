@@ -12,6 +12,7 @@ use envelope::segment::{SideCar, side_car_name};
 use super::counts::{self, Counts};
 use super::limits::{RANGES_MAX, RECOUNT};
 use super::losses::{self, FileNames};
+use super::stored_keys::StoredKeys;
 use crate::kms::CensusRange;
 use crate::reader::read_side_car;
 use crate::writer::SegmentFolder;
@@ -28,6 +29,10 @@ pub(super) struct WrappedKeyIndex {
     in_closed: Counts,
     /// Of the segments that are written.
     in_open: Counts,
+    /// None without a store.
+    stored: Option<StoredKeys>,
+    /// Their total at the last check.
+    in_store: Counts,
     /// Those that could not be read, and when to try again.
     damaged: BTreeMap<u64, Instant>,
     /// What the last comparison with the ledger found, and when it is repeated at the latest.
@@ -46,7 +51,9 @@ pub(super) struct WrappedKeyIndex {
 pub(super) struct RemainingKeys {
     pub(super) closed: u64,
     pub(super) open: u64,
-    /// Under lost versions, and in neither of those numbers.
+    /// Moved here, but perhaps not in the store.
+    pub(super) stored: u64,
+    /// Under lost versions, and in none of those numbers.
     pub(super) lost: u64,
 }
 
@@ -60,12 +67,19 @@ impl WrappedKeyIndex {
             closed: BTreeSet::new(),
             in_closed: Counts::new(),
             in_open: Counts::new(),
+            stored: None,
+            in_store: Counts::new(),
             damaged: BTreeMap::new(),
             missing: FileNames::new(),
             next_comparison: None,
             lost: FileNames::new(),
             stale_since: None,
         }
+    }
+
+    /// Also counts the data keys that the archive's store may still have.
+    pub(super) fn include_store(&mut self) {
+        self.stored = Some(StoredKeys::default());
     }
 
     pub(super) fn segments(&self) -> Option<&SegmentFolder> {
@@ -141,6 +155,11 @@ impl WrappedKeyIndex {
             }
             self.count(&segments, sequence, open.is_closed(sequence), again)?;
         }
+        if let Some(stored) = &mut self.stored {
+            stored.refresh(segments.dir(), &there)?;
+            self.in_store = stored.total();
+        }
+
         // The disk may have gone during the count.
         self.whole = segments.is_available();
         if self.whole {
@@ -185,6 +204,10 @@ impl WrappedKeyIndex {
             self.note_damage(sequence, again);
             return Ok(());
         };
+        if is_closed && let Some(stored) = &mut self.stored {
+            stored.count(segments.dir(), sequence, &side_car)?;
+        }
+
         let counts = if is_closed {
             &mut self.in_closed
         } else {
@@ -219,9 +242,28 @@ impl WrappedKeyIndex {
         }
     }
 
-    pub(super) fn replaced(&mut self, before: &SideCar, after: &SideCar) {
+    /// Must succeed before a side-car is replaced.
+    pub(super) fn prepare_replacement(
+        &mut self,
+        sequence: u64,
+        before: &SideCar,
+        after: &SideCar,
+    ) -> io::Result<()> {
+        let (Some(segments), Some(stored)) = (&self.segments, &mut self.stored) else {
+            return Ok(());
+        };
+        stored.record(segments.dir(), sequence, before, after)
+    }
+
+    pub(super) fn replaced(&mut self, sequence: u64, before: &SideCar, after: &SideCar) {
         counts::subtract(before, &mut self.in_closed);
         counts::add(after, &mut self.in_closed);
+
+        if self.stored.is_some()
+            && let Some(segments) = &self.segments
+        {
+            segments.note_rewrapped(sequence);
+        }
     }
 
     /// The content of a side-car is unknown; it is counted again at the next check.
@@ -247,6 +289,7 @@ impl WrappedKeyIndex {
         RemainingKeys {
             closed: older(&self.in_closed, false),
             open: older(&self.in_open, false),
+            stored: older(&self.in_store, false),
             lost: older(&self.in_closed, true) + older(&self.in_open, true),
         }
     }
@@ -254,7 +297,7 @@ impl WrappedKeyIndex {
     /// How many data keys are wrapped under which versions, for each key.
     pub(super) fn census(&self) -> BTreeMap<KeyId, Vec<CensusRange>> {
         let mut all = self.in_closed.clone();
-        for (under, count) in &self.in_open {
+        for (under, count) in self.in_open.iter().chain(&self.in_store) {
             *all.entry(*under).or_default() += count;
         }
         let mut census: BTreeMap<KeyId, Vec<CensusRange>> = BTreeMap::new();

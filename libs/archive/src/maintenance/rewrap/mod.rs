@@ -19,6 +19,7 @@ mod losses;
 mod metrics;
 mod replace;
 mod report;
+mod stored_keys;
 #[cfg(test)]
 mod tests;
 mod update;
@@ -34,12 +35,18 @@ use crate::maintenance::RunningJob;
 use crate::maintenance::kms::Kms;
 use crate::writer::SegmentFolder;
 
-/// Starts the job. Without an archive it only reports that there are no data keys.
+/// Starts the job. Without an archive it only reports that there are no data keys. With a
+/// store, a data key has moved only once its side-car is uploaded.
 pub fn start<K: Kms + 'static>(
     segments: Option<SegmentFolder>,
+    has_store: bool,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
 ) -> io::Result<RunningJob> {
     RunningJob::start("rewrap", |stopped| {
-        RewrapWorker::new(segments, kms(stopped))
+        let mut worker = RewrapWorker::new(segments, kms(stopped));
+        if has_store {
+            worker.key_index.include_store();
+        }
+        worker
     })
 }

@@ -322,13 +322,16 @@ impl<K: Kms> RewrapWorker<K> {
         if step.moved() == 0 {
             return Ok(more);
         }
+
+        self.key_index
+            .prepare_replacement(sequence, &before, step.after())?;
         if let Err(failed) = self.replace(segments.dir(), sequence, &step) {
             // The new one may have replaced the former all the same.
             self.unsynced = true;
             self.key_index.recount(sequence, &before);
             return Err(failed);
         }
-        self.key_index.replaced(&before, step.after());
+        self.key_index.replaced(sequence, &before, step.after());
         metrics::moved(step.moved());
         Ok(more)
     }

@@ -8,8 +8,8 @@ use std::io;
 
 use envelope::segment::{segment_name, sequence_of};
 
-use super::record::{FileKind, UploadRecord};
 use super::work::UploadWorker;
+use crate::maintenance::upload_record::{FileKind, UploadRecord};
 use crate::reader::{Deletions, Index, STORE_FILE, stored_name, stored_sequence_of};
 
 impl UploadWorker {

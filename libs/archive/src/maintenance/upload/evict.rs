@@ -6,8 +6,8 @@ use std::io;
 use envelope::segment::Series;
 
 use super::metrics;
-use super::record::{FileKind, UploadRecord};
 use super::work::{Point, UploadWorker};
+use crate::maintenance::upload_record::{FileKind, UploadRecord};
 use crate::reader::Index;
 
 impl UploadWorker {

@@ -14,11 +14,10 @@ mod claim;
 mod evict;
 mod metrics;
 mod put;
-mod record;
 mod remove;
 mod target;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod work;
 
 use std::io;

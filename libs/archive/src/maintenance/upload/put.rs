@@ -11,9 +11,9 @@ use envelope::segment::{
 };
 
 use super::metrics;
-use super::record::{FileKind, Version};
 use super::work::{Point, UploadWorker};
 use crate::maintenance::rewrap::counts::version_of;
+use crate::maintenance::upload_record::{FileKind, Version};
 use crate::reader::{Index, scan};
 
 /// What a file here is to what the store has under its name. Where it must not get there, that is

@@ -9,9 +9,9 @@ use std::time::Duration;
 use envelope::segment::Deletion;
 
 use super::metrics;
-use super::record::{FileKind, Version};
 use super::work::UploadWorker;
 use crate::maintenance::retention::is_held;
+use crate::maintenance::upload_record::{FileKind, Version};
 use crate::reader::{DELETIONS, Deletions, HoldLock, LEDGER, holds, stored_name};
 
 impl UploadWorker {

@@ -11,11 +11,11 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use envelope::segment::Series;
 
 use super::metrics;
-use super::record::{FileKind, FileStamp, UploadRecord, Version};
 use super::target::UploadTarget;
 use crate::maintenance::backlog::{Backlog, list_closed};
 use crate::maintenance::job::Worker;
 use crate::maintenance::retention::ClockCheck;
+use crate::maintenance::upload_record::{FileKind, FileStamp, UploadRecord, Version};
 use crate::writer::{OpenSegments, SegmentFolder, UploadSettings};
 
 pub(super) struct UploadWorker {
@@ -138,6 +138,7 @@ impl UploadWorker {
             self.begun = true;
         }
         self.fill_backlog(open)?;
+        self.enqueue_rewrapped();
 
         let Some(sequence) = self.left.pop_front() else {
             // Last: it names segments that are there by now.
@@ -206,6 +207,15 @@ impl UploadWorker {
         self.listed = open.clone();
         self.enqueue(&closed);
         Ok(())
+    }
+
+    /// A rewrap waits for these uploads. A segment that is not listed yet will be added as new.
+    fn enqueue_rewrapped(&mut self) {
+        for sequence in self.segments.take_rewrapped() {
+            if self.listed.is_closed(sequence) {
+                self.left.push_back(sequence);
+            }
+        }
     }
 
     fn enqueue(&mut self, closed: &[u64]) {
@@ -349,7 +359,7 @@ fn newest_of_each_series(sorted: &[u64]) -> BTreeMap<Series, u64> {
 /// Between two checks for segments that were closed.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Between two passes over all segments: so long a side-car that was replaced here is older there.
+/// Between two passes over all segments.
 const PASS_PAUSE: Duration = Duration::from_secs(60);
 
 /// After an error of the store.

@@ -171,5 +171,27 @@ fn a_changed_segment_with_valid_checksums_fails_its_signature() {
     let signature = |sequence| rig.path().join(signature_name(sequence));
     std::fs::copy(signature(1), signature(2)).unwrap();
     let found = verified(&rig, &key);
-    assert_eq!((found.missing, found.wrong), (vec![2], vec![1]));
+    assert_eq!((found.missing, found.wrong), (vec![], vec![1, 2]));
+}
+
+#[test]
+fn the_newest_segment_needs_an_intact_signature_once_it_is_closed() {
+    let rig = archived(RetentionRules::default(), &[]);
+    let key = TestKey::new();
+    rig.end_segment();
+    sign_all(&rig, &key);
+    assert_eq!(files(&rig, ".seg"), [segment_name(1)]);
+    assert_eq!(verified(&rig, &key).good, 1);
+
+    let path = rig.path().join(signature_name(1));
+    let intact = std::fs::read(&path).unwrap();
+    for position in 0..intact.len() {
+        let mut damaged = intact.clone();
+        damaged[position] ^= 1;
+        std::fs::write(&path, damaged).unwrap();
+        assert_eq!(verified(&rig, &key).wrong, [1], "byte {position}");
+    }
+
+    std::fs::remove_file(path).unwrap();
+    assert_eq!(verified(&rig, &key).missing, [1]);
 }

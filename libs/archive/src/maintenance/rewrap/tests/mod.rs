@@ -6,6 +6,7 @@ mod moving;
 mod refusals;
 mod reporting;
 mod series;
+mod store;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;

@@ -23,9 +23,9 @@ use common::reason::Reason;
 use common::time::DAY_MS;
 
 use super::UploadTarget;
-use super::record::FileKind;
 use super::work::UploadWorker;
 use crate::maintenance::retention::tests::{archived, expire_after_days, files, run_retention};
+use crate::maintenance::upload_record::FileKind;
 use crate::reader::{Archive, Filter, Part, Store, StoreSettings, StructureReport};
 use crate::writer::tests::fixture::{TestArchive, block_on};
 use crate::writer::{RetentionRules, UploadSettings};
@@ -209,6 +209,12 @@ fn worker_with_clock(
         store.clone(),
         Box::new(move |_| right_clock),
     )
+}
+
+/// An upload job with a store of its own. Each call does all that is due.
+pub(crate) fn uploader(rig: &TestArchive) -> impl FnMut() {
+    let mut work = worker(rig, &Memory::new(), None);
+    move || while work.run_at(sys::clock::wall_ms()).is_zero() {}
 }
 
 /// Passes over all segments, or up to what fails, so many days from now.

@@ -75,10 +75,16 @@ fn a_side_car_that_was_rewrapped_replaces_the_one_in_the_store() {
     run_pass(&mut work, 31);
     // Of the first one the payloads are in the store alone.
     assert!(!rig.path().join(segment_name(1)).exists());
+    assert_eq!(rig.reader().moved_segments().unwrap(), [1]);
     rewrap(&rig, &rig.path(), 1);
     run_pass(&mut work, 31);
     rig.keys.disable_below(2);
     assert_eq!(devices(&rig, &stored(&store)), ["mon-1", "ct-1"]);
+
+    // The open segment was not rewrapped.
+    let report = block_on(both(&rig, &store).verify(Filter::default(), &*rig.keys)).unwrap();
+    let refusal = report.withheld_why.unwrap();
+    assert!(refusal.message().starts_with("device/mon-9: "), "{refusal}");
 }
 
 // Mutation: whatever is in the store under a name is replaced.
@@ -122,10 +128,9 @@ fn signatures_are_verified_up_to_the_newest_segment_of_a_store() {
         store.set(&name, damaged);
         assert_eq!((verified().good, verified().wrong), (1, vec![2]));
     }
-    // The KMS may not have signed it yet.
     store.set(&name, whole);
     store.set(&signature_name(2), None);
-    assert!(verified().are_sound() && verified().good == 1);
+    assert_eq!((verified().good, verified().missing), (1, vec![2]));
 }
 
 // Mutation: a part of an entry at the end of the last segment is one that is being written.

@@ -170,6 +170,24 @@ impl UploadRecord {
     }
 }
 
+/// Whether the store is known to have the side-car that a closed segment has now.
+pub(super) fn is_side_car_uploaded(dir: &Path, sequence: u64) -> io::Result<bool> {
+    let compare = || -> io::Result<bool> {
+        let present = Version::of(&File::open(dir.join(side_car_name(sequence)))?)?;
+        let record = UploadRecord::read(dir, sequence)?;
+        Ok(record.is_some_and(|it| it.has(FileKind::SideCar, present)))
+    };
+    match compare() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        compared => compared,
+    }
+}
+
+/// The name of the file with the key versions of side-cars that the store may still have.
+pub(super) fn replaced_name(sequence: u64) -> String {
+    format!("{sequence:016x}.replaced")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
