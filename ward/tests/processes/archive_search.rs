@@ -42,6 +42,10 @@ fn a_patient_is_found_and_what_cannot_be_searched_is_named() {
         refusal.contains("error[KEY_DISABLED]: the search is incomplete"),
         "{refusal}"
     );
+    assert!(
+        refusal.contains("refuses device/mon-1") && refusal.contains("--device"),
+        "{refusal}"
+    );
 }
 
 fn check_search(stack: &Stack, monitor: SocketAddr) {
@@ -142,10 +146,11 @@ fn check_shared_identifier(stack: &Stack, monitor: SocketAddr) {
     let dir = folder.path().display();
     for authority in ["A", "B"] {
         let search = format!("--patient PLANT7^^^{authority} --reason request-89");
-        text(
+        let printed = warnings(
             stack,
             &format!("archive export {search} --out {dir}/{authority}"),
         );
+        assert!(printed.contains("another authority: 1 object"), "{printed}");
     }
 
     let receiver = Server::hl7();

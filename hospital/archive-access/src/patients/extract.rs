@@ -1,17 +1,17 @@
 //! Finds the patients in the bytes of an object of HL7, DICOM or ASTM.
 
 use protocols::charset::Charset;
-use protocols::dicom::data_set::{Elements, Encoding, inflated};
+use protocols::dicom::data_set::{Elements, Encoding, ITEM, inflated};
 use protocols::dicom::dimse::DimseMessage;
 use protocols::hl7::message::{Message as Frame, decoded_segments};
 
+use super::authority::Authority;
 use super::people::{Person, is_placeholder};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Identifier {
     pub(super) number: String,
-    /// Who has assigned the number; empty where the message does not name that.
-    pub(super) authority: String,
+    pub(super) authority: Authority,
 }
 
 /// A patient in a message.
@@ -135,15 +135,18 @@ fn declared_delimiters(behind_name: &str) -> [char; 5] {
     std::array::from_fn(|_| declared.next().unwrap_or('\r'))
 }
 
-/// Reads a field of the type CX. Its authority is the namespace, or else the universal id.
+/// Reads a field of the type CX.
 fn hl7_identifiers(field: &str, delimiters: [char; 5]) -> Vec<Identifier> {
     let [_, component, repetition, _, subcomponent] = delimiters;
     let read = |value: &str| {
-        let mut names = part(value, component, 3).split(subcomponent).take(2);
-        let authority = names.find(|name| !trimmed(name).is_empty());
-        let texts = [part(value, component, 0), authority.unwrap_or_default()];
-        let [number, authority] = texts.map(|text| unescaped(text, delimiters));
-        identifier(&number, &authority)
+        let authority = part(value, component, 3);
+        let texts = [
+            part(value, component, 0),
+            part(authority, subcomponent, 0),
+            part(authority, subcomponent, 1),
+        ];
+        let [number, namespace, universal_id] = texts.map(|text| unescaped(text, delimiters));
+        identifier(&number, &namespace, &universal_id)
     };
     field.split(repetition).filter_map(read).collect()
 }
@@ -213,27 +216,77 @@ fn dicom_subject(data_set: &[u8]) -> (Subject, bool) {
     let mut elements = Elements::new(data_set, Encoding::of(data_set));
     let mut charset = Charset::default();
     let mut is_passed = false;
-    let mut number = String::new();
-    let mut issuer = String::new();
+    let mut main = DicomIdentifier::default();
+    let mut other = DicomIdentifier::default();
+    let mut others = Vec::new();
     let mut name = String::new();
     let mut birth = String::new();
     let mut sex = String::new();
-    for element in elements.by_ref().filter(|it| it.depth == 0) {
+    let mut outermost = (0, 0);
+    for element in elements.by_ref() {
+        if element.depth == 0 {
+            outermost = element.tag;
+        }
         let value = element.value.unwrap_or_default();
-        match element.tag {
-            (0x0008, 0x0005) => charset = Charset::declared(value, b'\\'),
-            (0x0010, 0x0010) => name = charset.decode(value),
-            (0x0010, 0x0020) => number = charset.decode(value),
-            (0x0010, 0x0021) => issuer = charset.decode(value),
-            (0x0010, 0x0030) => birth = charset.decode(value),
-            (0x0010, 0x0040) => sex = charset.decode(value),
+        let text = move || charset.decode(value);
+        match (outermost, element.depth, element.tag) {
+            (_, 0, (0x0008, 0x0005)) => charset = Charset::declared(value, b'\\'),
+            (_, 0, (0x0010, 0x0010)) => name = text(),
+            (_, 0, (0x0010, 0x0030)) => birth = text(),
+            (_, 0, (0x0010, 0x0040)) => sex = text(),
+            (_, 0, ID) => main.number = text(),
+            (_, 0, ISSUER) => main.issuer = text(),
+            (ISSUER_QUALIFIERS, 2, UNIVERSAL_ID) => main.universal_id = text(),
+            (_, 0, OTHER_IDS) => {
+                others.extend(text().split('\\').filter_map(|id| identifier(id, "", "")));
+            }
+            (OTHER_IDS_SEQUENCE, 1, ITEM) => others.extend(std::mem::take(&mut other).parse()),
+            (OTHER_IDS_SEQUENCE, 2, ID) => other.number = text(),
+            (OTHER_IDS_SEQUENCE, 2, ISSUER) => other.issuer = text(),
+            (OTHER_IDS_SEQUENCE, 4, UNIVERSAL_ID) => other.universal_id = text(),
             _ => {}
         }
-        is_passed |= element.tag > (0x0010, 0x0021);
+        is_passed |= outermost > ISSUER;
     }
+    others.extend(other.parse());
+
+    // A copy of the Patient ID without its issuer would match that number of every authority.
+    let main = main.parse();
+    if let Some(main) = &main {
+        others.retain(|id| id.number != main.number || !id.authority.is_empty());
+    }
+
     let is_read = is_passed || elements.rest().is_empty();
     let person = Person::new(part(&name, '=', 0), '^', &birth, &sex);
-    (Subject::new(identifier(&number, &issuer), person), is_read)
+    (
+        Subject::new(main.into_iter().chain(others), person),
+        is_read,
+    )
+}
+
+/// The elements of a data set or an item that make up an identifier.
+#[derive(Default)]
+struct DicomIdentifier {
+    number: String,
+    issuer: String,
+    universal_id: String,
+}
+
+impl DicomIdentifier {
+    /// Some worklists copy a whole CX of HL7 into the Patient ID.
+    fn parse(self) -> Option<Identifier> {
+        let behind_number = self.number.trim_start_matches(|letter| letter != '^');
+        if behind_number.starts_with("^^^")
+            && let Some(mut copied) = typed_identifier(&self.number)
+            && !copied.authority.is_empty()
+        {
+            if copied.authority.universal_id.is_empty() {
+                copied = identifier(&copied.number, copied.authority.name(), &self.universal_id)?;
+            }
+            return Some(copied);
+        }
+        identifier(&self.number, &self.issuer, &self.universal_id)
+    }
 }
 
 /// Reads the P records of a session (LIS2-A2, 7): the first of their three ids that is set.
@@ -270,7 +323,7 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
                 let ids = record.split(field).skip(2).take(3);
                 let first = ids
                     .flat_map(|id| id.split(component))
-                    .find_map(|id| identifier(id, ""));
+                    .find_map(|id| identifier(id, "", ""));
                 let [name, birth, sex] = [5, 7, 8].map(|index| part(record, field, index));
                 message.push(Subject::new(
                     first,
@@ -287,20 +340,23 @@ fn astm(bytes: &[u8], is_clipped: bool) -> Content {
 /// Reads a number as it is, or one CX as it is copied from a message with the usual delimiters.
 pub(super) fn typed_identifier(typed: &str) -> Option<Identifier> {
     if typed.matches('^').count() < 3 {
-        return identifier(typed, "");
+        return identifier(typed, "", "");
     }
     let mut all = hl7_identifiers(typed, HL7_DELIMITERS);
     all.pop().filter(|_| all.is_empty())
 }
 
 /// `None` without a number, and for a text that is too long to be one.
-fn identifier(number: &str, authority: &str) -> Option<Identifier> {
-    let number = trimmed(number);
-    let authority = trimmed(authority);
-    let is_valid = !number.is_empty() && number.len() + authority.len() <= IDENTIFIER_BYTES_MAX;
+fn identifier(number: &str, namespace: &str, universal_id: &str) -> Option<Identifier> {
+    let [number, namespace, universal_id] = [number, namespace, universal_id].map(trimmed);
+    let length = number.len() + namespace.len() + universal_id.len();
+    let is_valid = !number.is_empty() && length <= IDENTIFIER_BYTES_MAX;
     is_valid.then(|| Identifier {
         number: number.to_owned(),
-        authority: authority.to_owned(),
+        authority: Authority {
+            namespace: namespace.to_owned(),
+            universal_id: universal_id.to_owned(),
+        },
     })
 }
 
@@ -322,11 +378,19 @@ const MERGES: [&str; 6] = ["A18", "A30", "A34", "A36", "A40", "A47"];
 /// The events that change a patient's name or date of birth.
 const UPDATES: [&str; 2] = ["A08", "A31"];
 
+/// Patient ID.
+const ID: (u16, u16) = (0x0010, 0x0020);
+const ISSUER: (u16, u16) = (0x0010, 0x0021);
+const ISSUER_QUALIFIERS: (u16, u16) = (0x0010, 0x0024);
+const OTHER_IDS: (u16, u16) = (0x0010, 0x1000);
+const OTHER_IDS_SEQUENCE: (u16, u16) = (0x0010, 0x1002);
+const UNIVERSAL_ID: (u16, u16) = (0x0040, 0x0032);
+
 const STX: u8 = 0x02;
 const ETX: u8 = 0x03;
 const ETB: u8 = 0x17;
 
-/// HL7 allows 250 characters for a CX, and DICOM 64 for each of the two.
+/// HL7 allows 250 characters for a CX, and DICOM 64 for a number, an issuer or an OID.
 const IDENTIFIER_BYTES_MAX: usize = 512;
 
 /// Less than what is held of an object, so that the beginning of a deflated image suffices.

@@ -3,9 +3,11 @@
 //! Identifiers leave this module only through [`Patients::csv`], and names not at all. No type that
 //! holds one has `Debug` or `Serialize`.
 
+mod authority;
 mod bounds;
 mod count;
 mod extract;
+mod groups;
 mod people;
 mod prefilter;
 mod register;

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Person {
     /// The letters and digits of the family and the given name, in capitals.
-    name: String,
-    birth: String,
-    sex: String,
+    pub(super) name: String,
+    pub(super) birth: String,
+    pub(super) sex: String,
 }
 
 impl Person {

@@ -10,9 +10,10 @@ use common::local_time::formatted;
 use spreadsheet::write::{BYTE_ORDER_MARK, table};
 use sys::terminal::visible_value;
 
+use super::authority::UniversalIds;
 use super::bounds::{self, Sighting};
 use super::count::Count;
-use super::extract::{Message, Subject};
+use super::extract::{Identifier, Message, Subject};
 use super::people::Bounds;
 use crate::readable::TIME_IN_INDEX;
 
@@ -111,9 +112,13 @@ impl Register {
 
         let mut authorities = BTreeMap::<&str, BTreeSet<&str>>::new();
         let ids = entries.iter().flat_map(|(list, _)| list).copied();
-        for id in ids.filter(|id| !id.authority.is_empty()) {
-            let known = authorities.entry(id.number.as_str()).or_default();
-            known.insert(id.authority.as_str());
+        let universal_ids = universal_ids(ids.clone());
+        for id in ids {
+            let authority = universal_ids.resolve(&id.authority, &id.number);
+            if !authority.is_empty() {
+                let known = authorities.entry(id.number.as_str()).or_default();
+                known.insert(authority);
+            }
         }
 
         let mut patients = Vec::<BTreeSet<Key<'_>>>::new();
@@ -122,7 +127,7 @@ impl Register {
         for (list, entry) in entries {
             let mut keys = BTreeSet::new();
             for id in list {
-                let mut authority = id.authority.as_str();
+                let mut authority = universal_ids.resolve(&id.authority, &id.number);
                 let number = id.number.as_str();
                 let known = authorities.get(number).filter(|it| it.len() == 1);
                 if let ("", Some(only)) = (authority, known.and_then(|it| it.first())) {
@@ -159,12 +164,15 @@ impl Register {
     }
 
     pub(super) fn csv(&self) -> String {
+        let universal_ids = universal_ids(self.entries.keys().flat_map(|key| &key.0.identifiers));
         let mut rows = BTreeMap::<_, (Entry, BTreeSet<&str>)>::new();
         for ((subject, device), entry) in &self.entries {
             // People who share an identifier get a row each, whose times lead to their messages.
             let is_shared = entry.owner.is_none_or(|owner| self.shared.contains(&owner));
             let person = is_shared.then_some(&subject.person);
-            for id in &subject.identifiers {
+            let ids = subject.identifiers.iter();
+            let ids = ids.map(|id| (&id.number, universal_ids.distinct_name(&id.authority)));
+            for id in BTreeSet::from_iter(ids) {
                 let row = rows
                     .entry((entry.owner, id, person))
                     .or_insert((Entry::EMPTY, BTreeSet::new()));
@@ -173,10 +181,11 @@ impl Register {
             }
         }
         let rows = rows.into_iter().map(|((owner, id, _), (entry, devices))| {
+            let (number, authority) = id;
             vec![
                 owner.map_or_else(String::new, |index| (index + 1).to_string()),
-                visible_value(&id.number).into_owned(),
-                visible_value(&id.authority).into_owned(),
+                visible_value(number).into_owned(),
+                visible_value(&authority).into_owned(),
                 Vec::from_iter(devices).join(" "),
                 formatted(entry.first_ms, TIME_IN_INDEX),
                 formatted(entry.last_ms, TIME_IN_INDEX),
@@ -205,6 +214,14 @@ impl Entry {
         self.last_ms = self.last_ms.max(other.last_ms);
         self.messages += other.messages;
     }
+}
+
+fn universal_ids<'a>(ids: impl Iterator<Item = &'a Identifier>) -> UniversalIds<'a> {
+    let mut known = UniversalIds::default();
+    for id in ids {
+        known.add(&id.authority, &id.number);
+    }
+    known
 }
 
 /// An authority and a number.

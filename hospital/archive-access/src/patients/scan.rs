@@ -80,7 +80,9 @@ impl<'a> Scan<'a> {
         let content = self.content(object, bytes);
         match opened {
             Ok(is_complete) if is_complete && content.is_whole => {}
-            Err(error) if !(object.truncated && is_damage(&error)) => shortfall.add_error(error)?,
+            Err(error) if !(object.truncated && is_damage(&error)) => {
+                shortfall.add_unopened(&object.device, error)?;
+            }
             Ok(_) | Err(_) => shortfall.add(Unread::Incomplete, 1),
         }
 

@@ -1,9 +1,12 @@
 //! Which identifiers are found, and how many patients they are.
 
+use envelope::id::ObjectId;
 use protocols::testing::{associate, command, pdu, pdv, store};
 
 use super::extract::{Content, reader_of};
+use super::groups::Groups;
 use super::prefilter::Prefilter;
+use super::search::Match;
 use super::{Count, Patients, Register, Search, Shortfall, Unread};
 
 fn read(protocol: &str, bytes: &[u8]) -> Content {
@@ -19,7 +22,7 @@ fn outline(content: &Content) -> String {
             let ids = subject
                 .identifiers
                 .iter()
-                .map(|id| format!("{}@{}", id.number, id.authority));
+                .map(|id| format!("{}@{}", id.number, id.authority.name()));
             text += &format!("({})", Vec::from_iter(ids).join(" "));
         }
         text += "]";
@@ -274,6 +277,10 @@ fn a_count_is_complete_only_if_no_identifier_may_be_shared() {
             (1, 1, true),
         ),
         ("1||Ash^Ann||19500111 1||Ash^Ann 1", (1, 1, true)),
+        ("1^^^H&1.2 1^^^&1.2 1^^^H 1^^^X&1.2", (1, 1, true)),
+        ("1^^^H&1.2 1^^^H&1.3", (2, 2, true)),
+        ("1^^^H&1.2 1^^^H 2^^^H&1.3", (2, 2, true)),
+        ("1^^^H&1.2 1^^^H&1.3 1^^^H", (2, 3, false)),
         ("1^^^H / 1^^^H", (1, 1, true)),
         ("1^^^A~000-00^^^S 2^^^B~000-00^^^S", (2, 2, true)),
         ("1||Ash||19500111 / 1||Elm||19600222", (2, 2, false)),
@@ -339,4 +346,113 @@ fn people_who_share_an_identifier_have_a_row_each_without_their_names() {
         csv.contains("\n,UNKNOWN,") && !csv.to_uppercase().contains("ASH"),
         "{csv}"
     );
+}
+
+fn best_match(typed: &str, protocol: &str, bytes: &[u8]) -> Option<Match> {
+    let search = Search::new(typed, "").unwrap();
+    search.best_match(&read(protocol, bytes).messages)
+}
+
+#[test]
+fn universal_ids_decide_before_namespaces() {
+    for (typed, stored, expected) in [
+        ("H&9.9&ISO", "H&1.2&ISO", Match::OtherAuthority),
+        ("&1.2&ISO", "H&1.2&ISO", Match::Full),
+        ("H&1.2", "&1.2", Match::Full),
+        ("H&1.2", "X&1.2", Match::Full),
+        ("1.2", "H&1.2", Match::Full),
+        ("H", "H&1.2", Match::Full),
+        ("H&1.2", "H", Match::Partial),
+        ("H", "", Match::Partial),
+        ("&1.2", "H", Match::IncomparableAuthority),
+        ("H", "&1.2", Match::IncomparableAuthority),
+    ] {
+        let frame = hl7("ORU^R01", &format!("PID|||7^^^{stored}"));
+        let found = best_match(&format!("7^^^{typed}"), "hl7", &frame);
+        assert_eq!(found, Some(expected), "{typed} {stored}");
+    }
+
+    let csv = count_of("7^^^H&1.2 7^^^H&1.3 8^^^X&1.4").csv();
+    assert!(csv.contains(",7,H&1.3,") && csv.contains(",8,X,"), "{csv}");
+}
+
+#[test]
+fn an_identifier_that_cannot_be_decoded_is_reported_if_it_may_be_the_typed_one() {
+    for number in [&b"M\xdc1"[..], b"M\\XDC\\1"] {
+        let frame = [b"\x0bMSH|^~\\&\rPID|||", number, b"\r\x1c\r"].concat();
+        assert!(!Prefilter::new("MÜ1").excludes(&frame));
+        assert_eq!(best_match("MÜ1", "hl7", &frame), Some(Match::Undecoded));
+        for other in ["MÜ2", "KÜ1", "M1"] {
+            assert_eq!(best_match(other, "hl7", &frame), None, "{other}");
+        }
+    }
+}
+
+#[test]
+fn an_image_is_found_by_each_of_its_identifiers() {
+    let element = |group: u16, number: u16, value: &[u8]| {
+        let length = (value.len() as u32).to_le_bytes();
+        [
+            &group.to_le_bytes()[..],
+            &number.to_le_bytes(),
+            &length,
+            value,
+        ]
+        .concat()
+    };
+    let item = |content: &[u8]| element(0xfffe, 0xe000, content);
+    let id = |number: &[u8], oid: &[u8]| {
+        let qualifiers = element(0x10, 0x24, &item(&element(0x40, 0x32, oid)));
+        [element(0x10, 0x20, number), qualifiers].concat()
+    };
+    let items = [item(&id(b"B2", b"1.22")), item(&id(b"D^1^2^34", b"1.33"))];
+    let data_set = [
+        id(b"C1^^^HOSP ", b"1.11"),
+        element(0x10, 0x1000, b"C1\\E5 "),
+        element(0x10, 0x1002, &items.concat()),
+    ];
+    let image = store(&data_set.concat(), 9_000);
+
+    for typed in [
+        "C1^^^HOSP",
+        "C1",
+        "C1^^^&1.11",
+        "B2^^^&1.22",
+        "D^1^2^34",
+        "E5",
+    ] {
+        assert_eq!(
+            best_match(typed, "dicom", &image),
+            Some(Match::Full),
+            "{typed}"
+        );
+    }
+    for typed in ["C1^^^HOSP&1.22", "B2^^^&1.33"] {
+        let found = best_match(typed, "dicom", &image);
+        assert_eq!(found, Some(Match::OtherAuthority), "{typed}");
+    }
+}
+
+#[test]
+fn several_people_are_explained_with_advice_that_separates_them() {
+    for (typed, fields, difference, advice) in [
+        ("7^^^H", ["7^^^H||Doe", "7||Roe"], "in name:", "; select"),
+        ("7", ["7^^^H", "7^^^X"], "in authority:", "^AUTHORITY"),
+        ("7^^^H", ["7^^^H&1", "7^^^H&2"], "in authority:", "&OID"),
+    ] {
+        let search = Search::new(typed, "").unwrap();
+        let mut groups = Groups::default();
+        let objects = [ObjectId::random(), ObjectId::random()];
+        for (field, object) in fields.into_iter().zip(objects) {
+            let content = read("hl7", &hl7("ORU^R01", &format!("PID|||{field}")));
+            for description in search.descriptions(&content.messages[0], "mon-1") {
+                groups.add(description, object, 1);
+            }
+        }
+
+        let text = groups.explain();
+        assert!(text.contains(difference) && text.contains(advice), "{text}");
+        assert!(objects.iter().all(|id| text.contains(&id.to_string())));
+        assert!(!text.to_uppercase().contains("ROE"), "{text}");
+    }
 }

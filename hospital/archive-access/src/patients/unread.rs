@@ -1,15 +1,16 @@
 //! What a count or a search of patients could not read, and why.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use archive::reader::Archive;
 use common::error::Error;
 use common::reason::Reason;
-use common::text::grouped;
-use envelope::segment::Summary;
+use common::text::{first_of, grouped};
 use serde::Serialize;
+use sys::terminal::visible_value;
 
 use crate::selection::absent::{Damage, WithoutPayloads};
+use crate::selection::expired::Expired;
 use crate::selection::{Selection, is_damage};
 
 /// Everything in which there may be further patients.
@@ -20,6 +21,9 @@ pub struct Shortfall {
     /// Why the first object or part of the archive could not be opened.
     #[serde(skip)]
     pub first_error: Option<Error>,
+    /// The devices whose key is destroyed, disabled or lost.
+    #[serde(skip)]
+    without_key: BTreeSet<String>,
 }
 
 /// Why something was not read.
@@ -94,8 +98,28 @@ impl Shortfall {
         })
     }
 
+    /// Names the keys that cannot be used, and how to read without them.
+    pub fn key_advice(&self) -> Option<String> {
+        let keys = Vec::from_iter(self.without_key.iter().map(|id| format!("device/{id}")));
+        (!keys.is_empty()).then(|| {
+            format!(
+                "the KMS refuses {}, which does not affect the objects of other keys; if that is \
+                 intended, leave its objects out with --device or --from",
+                visible_value(&first_of(&keys, KEYS_NAMED_MAX))
+            )
+        })
+    }
+
+    /// As [`Self::add_error`], for an object of this device.
+    pub(super) fn add_unopened(&mut self, device: &str, error: Error) -> Result<(), Error> {
+        if UNUSABLE_KEY.contains(&error.reason()) {
+            self.without_key.insert(device.to_owned());
+        }
+        self.add_error(error)
+    }
+
     /// Counts an error that concerns a part of the archive, and returns any other.
-    pub(super) fn add_error(&mut self, error: Error) -> Result<(), Error> {
+    fn add_error(&mut self, error: Error) -> Result<(), Error> {
         let cause = if DENIED.contains(&error.reason()) {
             Unread::Denied
         } else if UNUSABLE_KEY.contains(&error.reason()) {
@@ -143,11 +167,8 @@ impl Shortfall {
             let stats = archive.stats()?;
             unknown.retain(|device| !stats.devices.contains_key(device));
 
-            let mut has_expired = false;
-            for deletion in archive.deletions()? {
-                let summary = deletion?.summary;
-                has_expired |= start_ms <= summary.last_ms && may_concern(selection, &summary);
-            }
+            let expired = Expired::read(std::slice::from_ref(archive), selection.query())?;
+            let has_expired = expired.devices().any(|it| selection.has_device(it));
             let mut beginnings = stats.held.from_ms.into_iter().chain(stats.deleted.from_ms);
             if has_expired {
                 self.add(Unread::Expired, 1);
@@ -158,14 +179,6 @@ impl Shortfall {
         self.add(Unread::UnknownDevice, unknown.len() as u64);
         Ok(())
     }
-}
-
-/// Whether a deleted segment may have had something of the selected devices.
-fn may_concern(selection: &Selection, deleted: &Summary) -> bool {
-    // An export records that a segment was deleted, and nothing of its content.
-    let is_unknown = deleted.segment_bytes == 0;
-    let mut shares = deleted.devices.iter();
-    is_unknown || shares.any(|share| selection.has_device(&share.device))
 }
 
 /// How many archives are read in a store, and not in their folder too.
@@ -192,41 +205,4 @@ const UNUSABLE_KEY: [Reason; 4] = [
     Reason::VersionTooOld,
 ];
 
-#[cfg(test)]
-mod tests {
-    use archive::reader::Query;
-    use envelope::id::SegmentId;
-    use envelope::segment::DeviceShare;
-
-    use super::*;
-
-    #[test]
-    fn the_expired_images_of_a_scanner_do_not_concern_a_monitor() {
-        let mut query = Query::default();
-        query.device = Some("mon-1".to_owned());
-        let selection = Selection::new(&[], query).unwrap();
-
-        for (devices, segment_bytes, expected) in [
-            (vec!["ct-1"], 900, false),
-            (vec!["ct-1", "mon-1"], 900, true),
-            (vec![""], 900, true),
-            (vec![], 900, false),
-            (vec![], 0, true),
-        ] {
-            let shares = devices.iter().map(|device| DeviceShare {
-                device: (*device).to_owned(),
-                ..DeviceShare::default()
-            });
-            let deleted = Summary {
-                segment_id: SegmentId::from_bytes([1; 16]),
-                segment_bytes,
-                begun_ms: 1,
-                last_ms: 2,
-                root: [0; 32],
-                devices: shares.collect(),
-                open: Vec::new(),
-            };
-            assert_eq!(may_concern(&selection, &deleted), expected, "{devices:?}");
-        }
-    }
-}
+const KEYS_NAMED_MAX: usize = 5;

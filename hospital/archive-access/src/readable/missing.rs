@@ -5,19 +5,20 @@ use common::text::counted;
 use sys::terminal::chain;
 
 use super::folder::NewFolder;
-use super::{ExportError, MISSING, Remark, TIME_IN_INDEX};
-use crate::selection::absent::{Absent, NO_PAYLOADS, cause_name};
+use super::{ExportError, MISSING, Remark, Summary, TIME_IN_INDEX};
+use crate::selection::absent::{NO_PAYLOADS, cause_name};
 use crate::selection::{Selection, is_damage};
 
 /// Writes [`MISSING`], unless it would have no row.
 pub(super) fn write(
     folder: &mut NewFolder,
     selection: &Selection,
-    absent: &Absent,
+    summary: &Summary,
     remarks: &[Remark],
 ) -> Result<(), ExportError> {
-    let damage = &absent.damage;
-    if absent.gaps + absent.without_payloads.entries() + damage.count == 0 && remarks.is_empty() {
+    let damage = &summary.absent.damage;
+    let periods = periods(summary);
+    if summary.absent.gaps + damage.count == 0 && periods.is_empty() && remarks.is_empty() {
         return Ok(());
     }
 
@@ -43,13 +44,8 @@ pub(super) fn write(
             Ok(_) | Err(_) => {}
         }
     }
-    for (device, tally) in absent.without_payloads.0.iter() {
-        push(
-            "payloads",
-            device,
-            Some([tally.from_ms, tally.to_ms]),
-            NO_PAYLOADS,
-        )?;
+    for (what, device, period, cause) in periods {
+        push(what, device, Some(period), cause)?;
     }
 
     for error in &damage.errors {
@@ -62,4 +58,44 @@ pub(super) fn write(
         push(remark.what, "", None, &remark.cause)?;
     }
     folder.write(MISSING, |out| file.copy_to(out))
+}
+
+/// The rows that sum up a period of a device, in the order of the columns.
+fn periods(summary: &Summary) -> Vec<(&str, &str, [u64; 2], &str)> {
+    let mut rows = Vec::new();
+    for (what, tallies, cause) in [
+        ("payloads", &summary.absent.without_payloads.0, NO_PAYLOADS),
+        ("expired", &summary.expired.0, EXPIRED),
+        ("DICOM file", &summary.raw_images, RAW_IMAGES),
+    ] {
+        for (device, tally) in tallies.iter() {
+            rows.push((what, device, [tally.from_ms, tally.to_ms], cause));
+        }
+    }
+    rows
+}
+
+const EXPIRED: &str = "deleted at the end of the retention period";
+
+const RAW_IMAGES: &str = "images are exported as .bin, since they are incomplete or malformed, \
+    or their association is damaged or not in the archive";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expired_segments_and_images_without_a_dicom_file_have_rows() {
+        let mut summary = Summary::default();
+        assert!(periods(&summary).is_empty());
+
+        summary.expired.0.add("mon-1", 1, 1, 2);
+        summary.raw_images.add("ct-1", 1, 5, 5);
+        summary.raw_images.add("ct-1", 1, 7, 7);
+        let expected = [
+            ("expired", "mon-1", [1, 2], EXPIRED),
+            ("DICOM file", "ct-1", [5, 7], RAW_IMAGES),
+        ];
+        assert_eq!(periods(&summary), expected);
+    }
 }

@@ -24,8 +24,10 @@ use crate::associations::{Associations, is_image};
 use crate::reading::{Decryptor, Reading};
 use crate::render;
 use crate::selection::absent::Absent;
+use crate::selection::expired::Expired;
 use crate::selection::handshakes::MqttVersions;
 use crate::selection::{Selection, is_damage, label};
+use crate::tallies::Tallies;
 
 pub struct Export<'a> {
     selection: &'a Selection,
@@ -41,6 +43,15 @@ pub struct Summary {
     /// Decrypted.
     pub bytes: u64,
     pub absent: Absent,
+    expired: Expired,
+    raw_images: Tallies,
+}
+
+impl Summary {
+    /// How many images were exported as they were sent, and not as files that viewers open.
+    pub fn raw_images(&self) -> u64 {
+        self.raw_images.total()
+    }
 }
 
 /// A row of [`MISSING`] about something that the selection may have overlooked.
@@ -78,6 +89,10 @@ impl<'a> Export<'a> {
     ) -> Result<Summary, ExportError> {
         let selection = self.selection;
         self.summary.absent = selection.absent()?;
+        match Expired::read(selection.archives(), selection.query()) {
+            Ok(expired) => self.summary.expired = expired,
+            Err(error) => self.summary.absent.damage.add(error)?,
+        }
         folder.create_dir(DATA)?;
         let mut index = folder.begin_csv(&INDEX_COLUMNS)?;
 
@@ -106,7 +121,7 @@ impl<'a> Export<'a> {
         }
 
         self.summary.absent.damage.merge(chunks.damage);
-        missing::write(&mut folder, selection, &self.summary.absent, remarks)?;
+        missing::write(&mut folder, selection, &self.summary, remarks)?;
         folder.write("index.csv", |out| index.copy_to(out))?;
         folder.finish()?;
         Ok(self.summary)
@@ -130,6 +145,9 @@ impl<'a> Export<'a> {
                 .try_for_each(|line| writeln!(out, "{line}"))
         })?;
         let dicom_file = self.dicom_file(object, bytes).await?;
+        if dicom_file.is_none() && is_image(object) {
+            self.summary.raw_images.add_object(object);
+        }
         let (data, extension) = match (&dicom_file, object.protocol.as_str()) {
             (Some(file), _) => (file.as_slice(), "dcm"),
             (None, protocol @ ("hl7" | "http" | "mqtt" | "astm")) => (bytes, protocol),
@@ -159,7 +177,7 @@ impl<'a> Export<'a> {
     }
 
     /// An image as a file that viewers open; `None` for other objects, and where the association is
-    /// not in the archive.
+    /// damaged or not in the archive.
     async fn dicom_file(
         &mut self,
         object: &ObjectInfo,

@@ -9,6 +9,7 @@ mod tests;
 use protocols::hl7::acknowledgement::{Answer, AnswerRequest, Condition};
 use protocols::hl7::message::Message;
 
+use super::error::ReplayError;
 use super::outcome::Outcome;
 
 #[derive(Default)]
@@ -215,6 +216,20 @@ impl Answers {
             .map(|it| it.outstanding)
             .max()
             .filter(|_| !is_refused)
+    }
+
+    /// Adds to an error how many of the last object's messages were accepted before it.
+    pub(super) fn with_accepted(&self, error: ReplayError) -> ReplayError {
+        let messages = &self.sent[self.object_start..];
+        let is_accepted = |it: &&SentMessage| matches!(it.outcome, Outcome::Accepted(_));
+        match messages.iter().filter(is_accepted).count() {
+            0 => error,
+            accepted => ReplayError::PartlyAnswered {
+                accepted,
+                total: messages.len(),
+                cause: Box::new(error),
+            },
+        }
     }
 
     pub(super) fn outstanding(&self) -> Outstanding {

@@ -40,6 +40,12 @@ pub enum ReplayError {
     Closed,
     #[error("the receiver did not answer within {} s (--timeout)", .0.as_secs())]
     TimedOut(Duration),
+    #[error("the receiver accepted {accepted} of the {total} messages in that frame; then {cause}")]
+    PartlyAnswered {
+        accepted: usize,
+        total: usize,
+        cause: Box<Self>,
+    },
     #[error("the receiver sent {0}: check its port, and whether it expects TLS")]
     Unexpected(&'static str),
     #[error(
@@ -64,6 +70,7 @@ impl ReplayError {
     pub fn reason(&self) -> Option<Reason> {
         match self {
             Self::Unreadable(error) => Some(error.reason()),
+            Self::PartlyAnswered { cause, .. } => cause.reason(),
             Self::ForeignCertificate(_) => Some(Reason::CertificateForeign),
             Self::TimedOut(_) => Some(Reason::Deadline),
             Self::Connect { .. }

@@ -195,7 +195,8 @@ impl<'a> Hl7Sender<'a> {
     /// Waits until each message of the object that was just sent has an answer.
     async fn receive_first_answers(&mut self) -> Result<(), ReplayError> {
         let is_due = |answers: &Answers| answers.unanswered() == Some(Outstanding::Required);
-        self.receive_while(self.receiver.timeout, is_due).await?;
+        let received = self.receive_while(self.receiver.timeout, is_due).await;
+        received.map_err(|error| self.answers.with_accepted(error))?;
         let is_unanswered = |answers: &Answers| answers.unanswered().is_some();
         drop(
             self.receive_while(UNREQUESTED_ANSWER_WAIT, is_unanswered)

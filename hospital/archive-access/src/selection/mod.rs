@@ -2,6 +2,7 @@
 
 pub mod absent;
 mod chunks;
+pub mod expired;
 pub mod handshakes;
 pub mod kinds;
 mod subset;

@@ -17,7 +17,7 @@ use super::each;
 use super::known_devices;
 use super::open::{archive, locations};
 use super::search;
-use super::selection::{warn_of_payloads, warn_of_unknown_kinds};
+use super::selection::{warn_of_expiry, warn_of_payloads, warn_of_unknown_kinds};
 use crate::archive_location;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -38,6 +38,7 @@ pub(crate) async fn run(
     let needs_kms = arguments.data_keys.is_some() || search.is_some();
     let client = needs_kms.then(|| client(global)).transpose()?;
 
+    warn_of_expiry(archives, &query);
     let mut selection = Selection::new(archives, query.clone())?;
     let kinds = selection.kinds()?;
     warn_of_unknown_kinds(&kinds);

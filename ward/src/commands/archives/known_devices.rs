@@ -1,6 +1,7 @@
 //! Warns that no archive has an object of the named device: mostly a typing error.
 
-use archive::reader::{Archive, Filter};
+use archive::reader::{Archive, Filter, Query};
+use archive_access::selection::expired::Expired;
 use common::text::nearest;
 
 use crate::output::print_note;
@@ -17,6 +18,15 @@ pub(super) fn check(archives: &[Archive], device: &str) {
     if archives.iter().any(has_object) {
         return;
     }
+
+    let expired = Expired::read(archives, &Query::default());
+    if expired.is_ok_and(|expired| expired.devices().any(|it| it == device)) {
+        print_note(format_args!(
+            "warning: all that was archived of {device} has expired"
+        ));
+        return;
+    }
+
     let stats: Result<Vec<_>, _> = archives.iter().map(Archive::stats).collect();
     let Ok(stats) = stats else {
         // `ward archive verify` explains a damaged archive.

@@ -24,7 +24,9 @@ use super::merged::{Merged, PartialArgument};
 use super::order::OrderArguments;
 use super::reason::ReasonArgument;
 use super::search::{self, SearchArgument};
-use super::selection::{SelectionArguments, warn_of_payloads, warn_of_unknown_kinds};
+use super::selection::{
+    SelectionArguments, warn_of_expiry, warn_of_payloads, warn_of_unknown_kinds,
+};
 use crate::arguments::GlobalOptions;
 use crate::client::{call_kms, client};
 use crate::error::Failure;
@@ -68,6 +70,7 @@ pub(crate) fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(
         Some(search) => call_kms(global, list.print_found(global, &query, search))?,
         None => list.print_all(&query)?,
     }
+    warn_of_expiry(&merged.archives, &query);
     if let Some(device) = query.device.filter(|_| list.count.get() == 0) {
         known_devices::check(&merged.archives, &device);
     }

@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::merged::{Merged, PartialArgument};
 use super::reason::parse_reason;
-use super::search::report_progress;
+use super::search::{report_progress, unopened};
 use super::selection::{period, warn_of_payloads};
 use super::unarchived;
 use crate::arguments::GlobalOptions;
@@ -92,8 +92,8 @@ pub(super) async fn run(
     if count.is_complete {
         return Ok(());
     }
-    Err(match patients.count.shortfall.first_error {
-        Some(error) => Failure::from(error).of(INCOMPLETE),
+    Err(match unopened(&count.shortfall) {
+        Some(failure) => failure.of(INCOMPLETE),
         None => Failure::new(Reason::CHECK_FAILED, INCOMPLETE).and("there may be more patients"),
     })
 }

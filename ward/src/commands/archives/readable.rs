@@ -17,7 +17,7 @@ use super::each;
 use super::known_devices;
 use super::open::archive;
 use super::search;
-use super::selection::{warn_of_payloads, warn_of_unknown_kinds};
+use super::selection::{warn_of_expiry, warn_of_payloads, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::{Failure, Reason};
@@ -35,6 +35,7 @@ pub(super) async fn run(
     let client = client(global)?;
     let reading = || Reading::new(&client, Purpose::Export, arguments.reason.text());
 
+    warn_of_expiry(&archives, &query);
     let mut selection = Selection::new(&archives, query.clone())?;
     let kinds = selection.kinds()?;
     warn_of_unknown_kinds(&kinds);
@@ -47,6 +48,7 @@ pub(super) async fn run(
     };
 
     let summary = write(&selection, reading(), &remarks(&kinds, &searched), dir).await?;
+    let raw_images = summary.raw_images();
     let absent = summary.absent;
     let view = ReadableView {
         folder: dir.display().to_string(),
@@ -64,6 +66,12 @@ pub(super) async fn run(
         let gaps = counted(absent.gaps, "gap");
         print_note(format_args!(
             "warning: the archive has {gaps} in this period; see {MISSING}"
+        ));
+    }
+    if raw_images > 0 {
+        let images = counted(raw_images, "image");
+        print_note(format_args!(
+            "warning: no DICOM file could be made of {images}; see {MISSING}"
         ));
     }
     if let Some(device) = query.device.filter(|_| view.objects == 0) {
@@ -98,7 +106,7 @@ async fn write(
 /// What `--message` and `--patient` could not decide.
 fn remarks(kinds: &KindFilter, searched: &Searched) -> Vec<Remark> {
     let unknown = kinds.omission().map(|cause| ("unknown kind", cause));
-    let unread = searched.shortfall.lines().map(|cause| ("search", cause));
+    let unread = searched.omissions().map(|cause| ("search", cause));
     let all = unknown.into_iter().chain(unread);
     all.map(|(what, cause)| Remark { what, cause }).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use archive_access::patients::{Search, Searched};
+use archive_access::patients::{Search, Searched, Shortfall};
 use archive_access::reading::Reading;
 use archive_access::selection::{Selection, Subset};
 use archive_access::several::Listed;
@@ -90,18 +90,29 @@ pub(super) async fn restrict(
 
 /// Warns of what was not searched, and of other people in what was found.
 pub(super) fn warn(searched: &Searched) {
-    for sentence in searched.shortfall.lines().chain(searched.warnings()) {
+    for sentence in searched.omissions().chain(searched.warnings()) {
         print_note(format_args!("warning: {sentence}"));
     }
 }
 
 /// Fails if the archive has selected objects that could not be opened.
 pub(super) fn require_opened(searched: &Searched) -> Result<(), Failure> {
-    let Some(error) = &searched.shortfall.first_error else {
-        return Ok(());
-    };
-    let error = error.reworded(sys::terminal::chain(error));
-    Err(Failure::from(error).of("the search is incomplete"))
+    match unopened(&searched.shortfall) {
+        Some(failure) => Err(failure.of("the search is incomplete")),
+        None => Ok(()),
+    }
+}
+
+/// Why objects could not be opened, if there are such.
+pub(super) fn unopened(shortfall: &Shortfall) -> Option<Failure> {
+    let error = shortfall.first_error.as_ref()?;
+    let failure = Failure::from(error.reworded(sys::terminal::chain(error)));
+    Some(
+        shortfall
+            .key_advice()
+            .into_iter()
+            .fold(failure, Failure::and),
+    )
 }
 
 pub(super) fn report_progress(done: u64, total: u64) {

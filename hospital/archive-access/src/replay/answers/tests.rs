@@ -130,3 +130,16 @@ fn a_missing_answer_is_reported() {
         assert_eq!(check("|", ">12", &[]).record(&frame(unreadable)), None);
     }
 }
+
+#[test]
+fn an_error_names_the_answers_that_came_before_it() {
+    for (steps, expected) in [
+        (">11 waits", "the receiver closed"),
+        (">11 AA|1 waits", "the receiver accepted 1 of the 2 "),
+        (">123 AA|1,AA|3 closed", "the receiver accepted 2 of the 3 "),
+    ] {
+        let error = check("", steps, &[]).with_accepted(ReplayError::Closed);
+        assert!(error.to_string().starts_with(expected), "{error}");
+        assert_eq!(error.reason(), ReplayError::Closed.reason());
+    }
+}

@@ -21,7 +21,7 @@ use self::summary::PlanView;
 use super::known_devices;
 use super::merged::Merged;
 use super::search;
-use super::selection::{period, warn_of_payloads, warn_of_unknown_kinds};
+use super::selection::{period, warn_of_expiry, warn_of_payloads, warn_of_unknown_kinds};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::confirm::is_at_terminal;
@@ -106,6 +106,7 @@ async fn select(
     let mut query = Plan::query(arguments.device.as_str(), period_ms);
     query.protocol = arguments.protocol.map(|it| it.as_str().to_owned());
     query.messages.clone_from(&arguments.message);
+    warn_of_expiry(archives, &query);
     let mut selection = Selection::new(archives, query)?;
     warn_of_unknown_kinds(&selection.kinds()?);
 

@@ -263,7 +263,7 @@ impl AnswerLog {
         let total = counted(self.total as u64, "message");
         let mut count = format!("{} of {total} sent", self.sent);
         if matches!(stopped, Err(Stop::Unconfirmed(_))) {
-            count += ", and one more without an answer";
+            count += ", and one more unconfirmed";
         }
         if self.all_failed.len() > 1 {
             count += &format!(
