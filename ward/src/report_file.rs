@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use reports::Document;
 
 use crate::error::Failure;
+use crate::output::print_note;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum FileFormat {
@@ -13,7 +14,15 @@ pub(crate) enum FileFormat {
 }
 
 impl FileFormat {
+    /// Warns if the format cannot show all of the text.
     pub(crate) fn bytes(self, document: &Document) -> Vec<u8> {
+        if self == Self::Pdf && document.pdf_lacks_characters() {
+            print_note(
+                "warning: the PDF has ? for characters that its font lacks, which may be of a \
+                 name; --out FILE.html shows them",
+            );
+        }
+
         match self {
             Self::Pdf => document.pdf(),
             Self::Html => document.html().into_bytes(),

@@ -173,6 +173,9 @@ impl Case {
             Some(Action::Lapsed) => {
                 self.add_lapses(body.results.iter().filter_map(Lapse::of_result));
             }
+            Some(Action::FirmwareRefused) => {
+                self.add_lapses(body.devices.iter().map(|id| Lapse::of_refusal(&entry, id)));
+            }
             Some(Action::Closed) => self.closed_ms = entry.written_ms,
             Some(Action::Reopened) => self.closed_ms = 0,
             Some(

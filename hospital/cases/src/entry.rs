@@ -57,6 +57,8 @@ pub enum Action {
     /// The approved image with the SHA-256 `subject` and the version `text` was checked for
     /// `devices`.
     FirmwareChecked,
+    /// The file with the SHA-256 `subject` was refused for `devices`; `text` is why. It is a lapse.
+    FirmwareRefused,
     /// `subject` is the SHA-256 of a report's file, `text` its name; `signature`.
     Reported,
     /// `subject` is the name of a document of the kind `share`, `text` where it went.

@@ -5,6 +5,7 @@ use common::time::in_utc;
 use kms_client::documents::StepResult;
 use serde::Serialize;
 
+use crate::entry::Entry;
 use crate::limits::LINE_BYTES_MAX;
 
 #[derive(Debug, Clone, Default, Serialize)]
@@ -31,6 +32,20 @@ impl Lapse {
             text: text.chars().take(LINE_BYTES_MAX).collect(),
             is_stored: false,
             evidence: Vec::new(),
+        }
+    }
+
+    /// Of an entry that records a refused firmware file.
+    pub(crate) fn of_refusal(entry: &Entry, device: &str) -> Self {
+        let sha256 = &entry.body.subject;
+        let text = format!(
+            "the firmware file {sha256} was refused: {}",
+            entry.body.text
+        );
+        Self {
+            is_stored: true,
+            evidence: vec![sha256.clone()],
+            ..Self::new(entry.written_ms, device, "firmware", &text)
         }
     }
 

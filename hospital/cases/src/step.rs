@@ -89,9 +89,9 @@ pub struct Verdict {
     /// When the device was last contained again after a return, or 0. Earlier skips do not count.
     #[serde(skip)]
     pub(crate) again_ms: u64,
-    /// Whether the order is complete only by an operator's statement.
+    /// Whether it has passed only by a person's statement, which Ward has not verified.
     #[serde(skip)]
-    pub(crate) is_stated: bool,
+    pub is_stated: bool,
     /// Of a failure that becomes a lapse: its [`StepResult::evidence`].
     #[serde(skip)]
     pub(crate) evidence: Vec<String>,

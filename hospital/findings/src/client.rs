@@ -62,6 +62,22 @@ impl Findings {
         Ok(listed.indicators)
     }
 
+    /// All findings with their devices, after every earlier write.
+    ///
+    /// # Errors
+    ///
+    /// If the collector does not answer in time.
+    pub async fn all(&self) -> Result<Vec<v1::Finding>, Error> {
+        let request = v1::ListFindingsRequest {
+            with_occurrences: true,
+            refresh: true,
+            ..v1::ListFindingsRequest::default()
+        };
+        let answer = self.collector.list_findings(request);
+        let listed = inventory::within(&self.collector, COLLECTOR_WAIT, answer).await?;
+        Ok(listed.findings)
+    }
+
     /// One finding with all its devices, after every earlier write.
     ///
     /// # Errors

@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use crate::decision::{Decision, Outcome, Target, Who};
 use crate::documents::write;
+use crate::evaluation::Rule;
 use inventory::documents::check_length;
 use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
@@ -129,12 +130,19 @@ fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
     check_length("owner", &choice.owner, NAME_BYTES_MAX)?;
     let is_acceptance = choice.outcome == Outcome::Accepted;
     let is_another_product = choice.outcome == Outcome::AnotherProduct;
+    let is_answer = !is_acceptance && choice.outcome != Outcome::Withdrawn;
     let lacks_digest =
         |on: &Occurrence| !on.is(FindingState::Resolved) && on.match_digest.is_empty();
     let problem = if choice.reason.trim().is_empty() {
         "a decision needs a reason"
     } else if is_acceptance && (choice.until_ms <= now_ms || timestamp(choice.until_ms).is_none()) {
         "an acceptance needs an end in the future, such as 90d"
+    } else if is_answer && finding.rule == Rule::UnclearSystem.as_str() {
+        "to answer this question, declare edition and release with `ward model edit MODEL \
+         --operating-system NAME`, or with `ward device edit`"
+    } else if is_answer && finding.rule == Rule::UnnamedModel.as_str() {
+        "to answer this question, declare the product's name with `ward model edit MODEL \
+         --other-names NAME`, or with `ward device edit`"
     } else if choice.outcome == Outcome::Affected && finding.rule != QUESTION {
         "this finding is no question; only a question can be answered with `affected`"
     } else if is_another_product && finding.rule != QUESTION {
@@ -278,5 +286,38 @@ fn document(finding: &Finding, choice: &Choice) -> Decision {
         subject: finding.decision_subject().to_owned(),
         vulnerabilities: known.into_iter().collect(),
         targets: Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_question_about_the_inventory_names_the_option_that_answers_it() {
+        for (rule, option) in [
+            (Rule::UnclearSystem, "--operating-system"),
+            (Rule::UnnamedModel, "--other-names"),
+        ] {
+            let finding = Finding {
+                rule: rule.as_str().to_owned(),
+                ..Finding::default()
+            };
+            for outcome in [
+                Outcome::Affected,
+                Outcome::NotAffected,
+                Outcome::AnotherProduct,
+            ] {
+                let choice = Choice {
+                    outcome,
+                    until_ms: 0,
+                    owner: String::new(),
+                    reason: "letter".to_owned(),
+                    scope: Scope::Finding,
+                };
+                let error = check(&finding, &choice, 0).unwrap_err();
+                assert!(error.message().contains(option), "{error}");
+            }
+        }
     }
 }

@@ -1,8 +1,9 @@
 //! Finds the decision that applies to a finding on a device.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
-use collector_api::v1::{DecisionInForce, Occurrence};
+use collector_api::finding::{ADVISORY, FindingState, QUESTION};
+use collector_api::v1::{DecisionInForce, Finding, Occurrence};
 use inventory::software_version::normal_version;
 
 use crate::decision::{Decision, Outcome, Who};
@@ -59,6 +60,27 @@ impl Decisions {
             }
         }
         Self { all, latest }
+    }
+
+    /// The names of those that apply to a device of `findings`, which must have their occurrences.
+    #[must_use]
+    pub fn names_in_force(&self, findings: &[Finding]) -> HashSet<String> {
+        let mut names = HashSet::new();
+        for finding in findings {
+            let occurrences = finding.occurrences.iter();
+            for on in occurrences.filter(|it| !it.is(FindingState::Resolved)) {
+                names.extend(on.decision.iter().map(|it| it.name.clone()));
+
+                // An occurrence shows only its acceptance if it also has the answer `affected`.
+                if finding.rule == ADVISORY
+                    && let Some(answer) = self.latest(QUESTION, finding.decision_subject(), on)
+                    && Outcome::Affected.is_of(&answer)
+                {
+                    names.insert(answer.name);
+                }
+            }
+        }
+        names
     }
 
     /// The latest decision for this device and its version, also one that has ended. `None` if it

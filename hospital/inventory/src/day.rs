@@ -22,6 +22,8 @@ pub struct Dates {
     /// The orders in which alone some date of the file is a day.
     evident: Vec<DateOrder>,
     has_dots: bool,
+    /// Whether a date without dots has two readings. Other dates do not settle it.
+    needs_order: bool,
 }
 
 impl DateOrder {
@@ -41,8 +43,10 @@ impl Dates {
             stated,
             evident: Vec::new(),
             has_dots: false,
+            needs_order: false,
         };
         for text in texts {
+            dates.needs_order |= has_two_readings(text) && !has_dots(text);
             match DateOrder::BOTH.map(|order| only_day(text, Some(order)).ok()) {
                 [Some(_), None] => dates.evident.push(DateOrder::DayFirst),
                 [None, Some(_)] => dates.evident.push(DateOrder::MonthFirst),
@@ -56,6 +60,8 @@ impl Dates {
     /// The order in which the dates that need one are read, if all have the same.
     fn assumed(&self) -> Option<DateOrder> {
         self.stated.or(match self.evident[..] {
+            _ if self.needs_order => None,
+            [DateOrder::MonthFirst] if self.has_dots => None,
             [] => self.has_dots.then_some(DateOrder::DayFirst),
             [only] => Some(only),
             _ => None,
@@ -131,6 +137,16 @@ pub(crate) fn unambiguous_day(text: &str) -> Option<String> {
     only_day(text, None).ok()
 }
 
+/// Whether it is what a program writes for no date: zeros, or the first or last day that it has.
+pub(crate) fn is_empty_date(text: &str) -> bool {
+    let parts = without_time(text).trim().split(['-', '/', '.']);
+    let Ok(mut numbers) = parts.map(str::parse).collect::<Result<Vec<u32>, _>>() else {
+        return false;
+    };
+    numbers.sort_unstable();
+    EMPTY_DATES.contains(&numbers.as_slice())
+}
+
 fn has_two_readings(text: &str) -> bool {
     let days = DateOrder::BOTH.map(|order| only_day(text, Some(order)).ok());
     days.iter().any(Option::is_some) && unambiguous_day(text).is_none()
@@ -146,10 +162,9 @@ fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
     days.retain(|it| (2000..2200).contains(&it.year()));
     days.dedup();
     match days[..] {
-        // `27.03.04` is no plan for 2004: its year is first.
-        [day] if day.year() < SHORT_YEAR_MIN && !text.contains(&day.year().to_string()) => Err(
-            Error::invalid(format!("the year of {text:?} is unclear: write YYYY-MM-DD")),
-        ),
+        [day] if has_unclear_year(text, day.year()) => Err(Error::invalid(format!(
+            "the year of {text:?} is unclear: write YYYY-MM-DD"
+        ))),
         [day] => Ok(day.to_string()),
         [one, other] => Err(Error::invalid(format!(
             "{text:?} may be {one} or {other}: write it so, or import with --date-order"
@@ -158,6 +173,12 @@ fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
             "{text:?} is no day: write YYYY-MM-DD"
         ))),
     }
+}
+
+/// `27.03.04` is no plan for 2004, since its year is first. `31/12/99` may be in 1999.
+fn has_unclear_year(text: &str, year: i16) -> bool {
+    let may_be_last_century = year > SHORT_YEAR_MAX && of_number(text).is_none();
+    (year < SHORT_YEAR_MIN || may_be_last_century) && !text.contains(&year.to_string())
 }
 
 fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
@@ -230,6 +251,24 @@ fn of_parts(year: &str, month: &str, day: &str) -> Option<Date> {
 
 /// The earliest year that two digits are taken for.
 const SHORT_YEAR_MIN: i16 = 2020;
+/// The latest, as in POSIX.
+const SHORT_YEAR_MAX: i16 = 2068;
+
+/// The numbers of each, sorted.
+const EMPTY_DATES: &[&[u32]] = &[
+    // SAP, and its last day as a number of Excel.
+    &[0],
+    &[0, 0, 0],
+    &[12, 31, 9999],
+    &[99_991_231],
+    &[2_958_465],
+    // Excel and Access.
+    &[0, 1, 1900],
+    &[12, 30, 1899],
+    // SQL Server.
+    &[1, 1, 1900],
+    &[1, 1, 1753],
+];
 
 /// Their beginnings in English, German, French and Spanish.
 const MONTHS: [&str; 12] = [
@@ -277,6 +316,19 @@ mod tests {
     }
 
     #[test]
+    fn no_order_is_claimed_while_a_date_is_refused_for_lack_of_one() {
+        for texts in [
+            ["14/3/2027", "4/3/2027"],
+            ["4.3.2027", "4/3/2027"],
+            ["3/14/2027", "4.3.2027"],
+        ] {
+            let dates = Dates::new(texts.into_iter(), None);
+            assert!(dates.parse(texts[1], "").is_err());
+            assert_eq!(dates.assumed(), None, "{texts:?}");
+        }
+    }
+
+    #[test]
     fn what_is_ambiguous_or_no_day_is_refused() {
         let error = parse_day("03/04/2027", None).unwrap_err().to_string();
         assert!(error.contains("2027-04-03 or 2027-03-04"), "{error}");
@@ -288,6 +340,8 @@ mod tests {
             "",
             "27-03-14",
             "27.03.04",
+            "31/12/99",
+            "31-Dec-85",
             "27年3月24日",
             "soon",
             "2027-02-30",

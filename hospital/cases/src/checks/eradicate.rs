@@ -4,7 +4,8 @@ use collector_api::finding::{ADVISORY, QUESTION};
 use common::error::Error;
 use common::time::is_future;
 use findings::evaluation::{is_named, needs_name};
-use firmware::ImageView;
+use firmware::{Basis, ImageView};
+use inventory::Field;
 use inventory::software_version::same_version;
 use kms_client::Client;
 use kms_client::documents::CaseEntry;
@@ -13,10 +14,18 @@ use super::facts::{Known, known, unknown};
 use super::subject::Subject;
 use crate::case::Case;
 use crate::entry::Action;
+use crate::lapse::Lapse;
 use crate::step::{State, Verdict};
 use crate::store;
 
-/// Records that an approved image was checked for devices. Returns those that the case lacks.
+/// The result of `ward firmware check`.
+#[derive(Debug, Clone, Copy)]
+pub enum FirmwareCheck<'a> {
+    Approved(&'a ImageView),
+    Refused { sha256: &'a str, why: &'a str },
+}
+
+/// Records that a file was checked for devices. Returns those that the case lacks.
 ///
 /// # Errors
 ///
@@ -24,7 +33,7 @@ use crate::store;
 pub async fn record_firmware(
     client: &Client,
     case_id: &str,
-    image: &ImageView,
+    check: FirmwareCheck<'_>,
     ids: &[String],
 ) -> Result<Vec<String>, Error> {
     let entry = |case: &Case| {
@@ -36,7 +45,12 @@ pub async fn record_firmware(
         if devices.is_empty() {
             return Err(Error::invalid("the case has none of these devices"));
         }
-        let body = Action::FirmwareChecked.body(&image.id, &image.version);
+        let body = match check {
+            FirmwareCheck::Approved(image) => {
+                Action::FirmwareChecked.body(&image.id, &image.version)
+            }
+            FirmwareCheck::Refused { sha256, why } => Action::FirmwareRefused.body(sha256, why),
+        };
         Ok(CaseEntry { devices, ..body })
     };
     let case = Box::pin(store::record(client, case_id, entry)).await?;
@@ -44,7 +58,7 @@ pub async fn record_firmware(
     Ok(others.cloned().collect())
 }
 
-/// Counts an image that was checked at `since_ms` or later.
+/// Counts an image that was checked at `since_ms` or later, unless a file was refused after it.
 pub(super) fn firmware(
     subject: &Subject<'_>,
     since_ms: u64,
@@ -53,7 +67,18 @@ pub(super) fn firmware(
     let case = &subject.case.id;
     let id = &subject.row.id;
     let command = format!("`ward firmware check FILE --device {id} --case {case}`");
-    let Some(entry) = subject.entries(Action::FirmwareChecked).pop() else {
+    let accepted = subject.entries(Action::FirmwareChecked).pop();
+    if let Some(refused) = subject.entries(Action::FirmwareRefused).pop()
+        && accepted.is_none_or(|entry| entry.number < refused.number)
+    {
+        let Lapse { text, evidence, .. } = Lapse::of_refusal(refused, id);
+        return Ok(Verdict {
+            evidence,
+            ..Verdict::new(State::Failed, format!("{text}; {command}"))
+        });
+    }
+
+    let Some(entry) = accepted else {
         return Ok(Verdict::new(
             State::Open,
             format!("no image was checked for it; {command}"),
@@ -65,7 +90,7 @@ pub(super) fn firmware(
     }
     let version = &entry.body.text;
     let mut images = known(&subject.sources.images)?.iter();
-    if !images.any(|image| image.id == entry.body.subject && image.is_approved) {
+    let Some(image) = images.find(|it| it.id == entry.body.subject && it.is_approved) else {
         let detail = format!(
             "the image of version {version} is no longer approved, or a feed lists it; {command}"
         );
@@ -73,7 +98,7 @@ pub(super) fn firmware(
             evidence: vec![version.clone()],
             ..Verdict::new(State::Failed, detail)
         });
-    }
+    };
     if let Some(returned_ms) = returned_ms? {
         // Without the collector, a device would seem to state nothing.
         known(&subject.sources.alarms)?;
@@ -87,8 +112,25 @@ pub(super) fn firmware(
             });
         }
     }
-    let detail = format!("an approved image of version {version} was checked for it");
-    Ok(Verdict::new(State::Passed, detail))
+    Ok(approved_image(subject, image, version))
+}
+
+/// Passes, and says what the check of the image does not show.
+fn approved_image(subject: &Subject<'_>, image: &ImageView, version: &str) -> Verdict {
+    let mut detail = format!("an approved image of version {version} was checked for it");
+    let is_stated = !matches!(image.basis, Basis::Signed { .. });
+    if is_stated {
+        detail += &format!(" ({})", image.basis);
+    }
+
+    let declared = subject.row.declared.get(Field::SoftwareVersion);
+    if !declared.is_empty() && !same_version(declared, version) {
+        detail += &format!("; its declared version is still {declared}");
+    }
+    Verdict {
+        is_stated,
+        ..Verdict::new(State::Passed, detail)
+    }
 }
 
 pub(super) fn passwords(subject: &Subject<'_>) -> Known<Verdict> {

@@ -14,7 +14,7 @@ mod subject;
 mod tests;
 mod watch;
 
-pub use eradicate::record_firmware;
+pub use eradicate::{FirmwareCheck, record_firmware};
 pub use facts::Facts;
 pub(crate) use lapses::store_lapses;
 pub(crate) use subject::{is_replaced, returned_by};

@@ -243,13 +243,8 @@ fn what_its_segment_permits_fails_an_isolation_and_not_a_restriction() {
     }
 }
 
-#[test]
-fn firmware_passes_while_its_image_is_approved_and_the_device_states_no_other() {
-    let mut scene = Scene::isolated();
-    scene.expect(Check::Firmware, State::Open, "--case 2027-003");
-    scene.write(ORDERED_MS, Action::FirmwareChecked.body("ab", "4.2"));
-    scene.expect(Check::Firmware, State::Failed, "no longer approved");
-    scene.sources().images = Ok(vec![ImageView {
+fn image() -> ImageView {
+    ImageView {
         id: "ab".into(),
         models: Vec::new(),
         version: "4.2".into(),
@@ -260,7 +255,44 @@ fn firmware_passes_while_its_image_is_approved_and_the_device_states_no_other() 
         author: String::new(),
         written_ms: 0,
         revision: 1,
-    }]);
+    }
+}
+
+#[test]
+fn a_refused_file_fails_firmware_until_the_next_check_and_stays_a_lapse() {
+    let mut scene = Scene::isolated();
+    scene.sources().images = Ok(vec![image()]);
+    scene.write(ORDERED_MS, Action::FirmwareChecked.body("ab", "4.2"));
+    scene.write(ORDERED_MS, Action::FirmwareRefused.body("cd", "unknown"));
+    assert_eq!(scene.case.lapses[0].evidence, ["cd"]);
+    scene.expect(Check::Firmware, State::Failed, "cd was refused: unknown");
+    assert_eq!(scene.store_lapses(), ["firmware"]);
+
+    scene.write(NOW_MS, Action::FirmwareChecked.body("ab", "4.2"));
+    scene.expect(Check::Firmware, State::Passed, "4.2");
+    assert_eq!(scene.store_lapses(), ["firmware"]);
+}
+
+#[test]
+fn firmware_names_an_unverified_image_and_another_declared_version() {
+    let mut scene = Scene::isolated();
+    scene.sources().images = Ok(vec![image()]);
+    for row in &mut scene.sources().snapshot.rows {
+        row.declared.set(Field::SoftwareVersion, "4.1");
+    }
+    scene.write(ORDERED_MS, Action::FirmwareChecked.body("ab", "4.2"));
+
+    scene.expect(Check::Firmware, State::Passed, "not verified by Ward");
+    scene.expect(Check::Firmware, State::Passed, "is still 4.1");
+}
+
+#[test]
+fn firmware_passes_while_its_image_is_approved_and_the_device_states_no_other() {
+    let mut scene = Scene::isolated();
+    scene.expect(Check::Firmware, State::Open, "--case 2027-003");
+    scene.write(ORDERED_MS, Action::FirmwareChecked.body("ab", "4.2"));
+    scene.expect(Check::Firmware, State::Failed, "no longer approved");
+    scene.sources().images = Ok(vec![image()]);
     scene.expect(Check::Firmware, State::Passed, "4.2");
     scene.order(ContainLevel::Observe, RETURNED_MS);
     scene.expect(Check::Firmware, State::Failed, "states version 4.1");

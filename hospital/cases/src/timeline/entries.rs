@@ -68,6 +68,7 @@ fn describe(entry: &Entry) -> String {
         Some(Action::Released) if subject == "none" => "released".to_owned(),
         Some(Action::Released) => format!("released to the level {subject}"),
         Some(Action::FirmwareChecked) => format!("checked the firmware image {subject}"),
+        Some(Action::FirmwareRefused) => format!("checked the file {subject}, which was refused"),
         Some(Action::Reported) => format!("signed a report with the SHA-256 {subject}"),
         Some(Action::Shared) => format!("shared {subject}"),
         Some(Action::Closed) => "closed the case".to_owned(),

@@ -1,4 +1,4 @@
-//! How long it took to detect, contain and recover. A time without evidence is `None`. No I/O.
+//! How long it took to detect, contain and return. A time without evidence is `None`. No I/O.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,6 +53,9 @@ pub(super) struct Detection {
 }
 
 impl Times {
+    /// The label of `to_recover_ms`. Only the check `watch` shows whether a device has recovered.
+    pub const TO_RETURN: &str = "to return";
+
     pub(super) fn of(case: &Case, histories: &[History]) -> Self {
         let mut devices = progress(case);
         for (id, history) in histories {
@@ -134,7 +137,7 @@ impl Times {
             ("to open", shown(self.to_open_ms, evidence, "unknown")),
             ("to a lead", shown(self.to_lead_ms, opening, missing)),
             ("to contain", contained),
-            ("to recover", returned),
+            (Self::TO_RETURN, returned),
             ("to close", shown(self.to_close_ms, opening, "not yet")),
         ]
     }
@@ -229,6 +232,7 @@ mod tests {
             (times.to_contain_ms, times.to_recover_ms),
             (Some(3_000), Some(4_000))
         );
+        assert_eq!(times.labelled()[4].0, "to return");
         order(&mut case, 6_000, Action::Contained, "isolate", &["a"]);
         assert_eq!(Times::of(&case, &[]).to_recover_ms, None);
         assert_eq!(Times::of(&case_of(&[]), &[]).to_contain_ms, None);

@@ -9,6 +9,7 @@ use super::meaning::Meaning;
 use super::names::{normal, rank};
 use super::status::Status;
 use super::topic::Topic;
+use crate::day::is_empty_date;
 use crate::field::{
     Field, Fields, MOST_CRITICAL, Mds2Answer, check_value, correction, macs_in, needs_naming,
     normal_mac, standard_criticality,
@@ -351,6 +352,7 @@ pub(super) fn is_placeholder(target: Target, text: &str) -> bool {
         !cell::has_digit(text) && rank("see same siehe wie", &normal(first)).is_some()
     });
     cell::is_placeholder(text)
+        || (target == Target::Field(Field::EndOfSupport) && is_empty_date(text))
         || (is_name && (is_reference || is_run('0') || rank(OF_NAMES, &name).is_some()))
         || (is_id(target) && is_filler && name.len() <= ID_BYTES_MAX)
         || (is_number && OF_NUMBERS.split(' ').any(|known| known == name))

@@ -86,6 +86,22 @@ fn doubtful_rows_of_models_are_refused_by_name() {
 }
 
 #[test]
+fn what_programs_write_for_no_date_is_a_placeholder() {
+    for day in ["31.12.9999", "9999-12-31 00:00", "00.01.1900", "0000-00-00"] {
+        let mut site = Site::new();
+        site.enroll("a", &[(Vendor, "Acme"), (Model, "V5")]);
+        let account = declare(
+            &mut site,
+            &format!("Make;Model;OS;EOS\nAcme;V5;XP;{day}"),
+            None,
+        );
+
+        assert_eq!(site.row("a").of_model(OperatingSystem), "XP", "{account}");
+        assert_eq!(site.row("a").of_model(EndOfSupport), "");
+    }
+}
+
+#[test]
 fn every_column_that_names_the_model_is_read() {
     for (columns, cells, expected) in [
         ("Model;Model Name", "866062;Vela", "Vela"),

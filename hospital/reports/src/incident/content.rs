@@ -1,10 +1,12 @@
 //! The sentences and tables of the report of a case. No I/O.
 
+use std::collections::BTreeMap;
+
 use cases::limits::DEVICES_NAMED_MAX;
 use cases::timeline::Progress;
-use cases::{Action, Phase, State, Step};
+use cases::{Action, DeviceVerdict, Phase, State, Step};
 use common::local_time::{LOCAL_ZONE, formatted, local, with_local_times};
-use common::text::counted;
+use common::text::{counted, first_of};
 use sys::terminal::visible_value;
 
 use super::Report;
@@ -319,23 +321,34 @@ fn periods(progress: &Progress) -> Text {
     cell(&lines.collect::<Vec<_>>().join("\n"))
 }
 
-/// The detail of a step names its first device.
+/// A line for the devices that share a verdict, the worst first.
 fn evidence(step: &Step) -> Text {
-    let devices = step.devices.iter();
-    let others: Vec<_> = devices
-        .filter(|it| it.verdict.state != State::Passed)
-        .collect();
-    let mut lines = vec![step.detail.clone()];
-    for other in others.iter().take(DEVICES_NAMED_MAX).skip(1) {
-        let state = other.verdict.state.as_str();
-        let detail = &other.verdict.detail;
-        lines.push(format!("{} ({state}): {detail}", other.device));
+    if step.devices.is_empty() {
+        return cell(&step.detail);
     }
-    if let more @ 1.. = others.len().saturating_sub(DEVICES_NAMED_MAX) {
-        lines.push(format!(
-            "{} did not pass.",
-            counted(more as u64, "more device")
-        ));
+
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for DeviceVerdict { device, verdict } in &step.devices {
+        let key = (verdict.state, !verdict.is_stated, &verdict.detail);
+        groups.entry(key).or_default().push(device.clone());
+    }
+
+    let mut lines = Vec::new();
+    for ((state, _, detail), devices) in groups.iter().take(DEVICES_NAMED_MAX) {
+        let mut names = first_of(devices, DEVICES_NAMED_MAX);
+        if *state != step.state {
+            names += &format!(" ({})", state.as_str());
+        }
+        lines.push(format!("{names}: {detail}"));
+    }
+
+    let mut left_out = BTreeMap::<State, u64>::new();
+    for ((state, ..), devices) in groups.iter().skip(DEVICES_NAMED_MAX) {
+        *left_out.entry(*state).or_default() += devices.len() as u64;
+    }
+    for (state, count) in left_out {
+        let devices = counted(count, "more device");
+        lines.push(format!("{devices}: {}", state.as_str()));
     }
     cell(&lines.join("\n"))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cases::timeline::{Line, Source, Timeline};
-use cases::{Action, Case, Entry, Overview, Phase, State, Step};
+use cases::{Action, Case, DeviceVerdict, Entry, Overview, Phase, State, Step, Verdict};
 use kms_client::documents::CaseEntry;
 use net::identity::Role;
 use net::testing::Authority;
@@ -77,6 +77,51 @@ fn names_are_intact_in_both_forms() {
         assert!(names.iter().all(|name| text.contains(name)), "{text}");
         assert!(!text.contains("the font lacks"));
     }
+}
+
+#[test]
+fn a_pdf_has_one_typeface_and_reports_characters_that_it_lacks() {
+    for (name, is_embedded, is_lacking) in [
+        ("Jörg?", false, false),
+        ("Łukasz", true, false),
+        ("王 محمد", false, true),
+    ] {
+        let document = report_of(case_with(Vec::new()), Vec::new()).document(name);
+        assert_eq!(document.pdf_lacks_characters(), is_lacking, "{name}");
+
+        let pdf = String::from_utf8_lossy(&document.pdf()).into_owned();
+        assert_eq!(pdf.contains("+Arimo"), is_embedded, "{name}");
+        assert_eq!(pdf.contains("/Helvetica"), !is_embedded, "{name}");
+    }
+}
+
+#[test]
+fn devices_with_the_same_verdict_share_a_line() {
+    let devices = [
+        ("a", State::Skipped, "a spare"),
+        ("b", State::Skipped, "a spare"),
+        ("c", State::Passed, "not verified"),
+    ];
+    let devices = devices.map(|(id, state, detail)| DeviceVerdict {
+        device: id.to_owned(),
+        verdict: Verdict::new(state, detail),
+    });
+    let mut report = report_of(case_with(Vec::new()), Vec::new());
+    report.overview.steps.push(Step {
+        id: "firmware".to_owned(),
+        phase: Phase::Eradicate,
+        text: String::new(),
+        role: String::new(),
+        is_check: true,
+        state: State::Skipped,
+        detail: "a: a spare (and 1 more)".to_owned(),
+        due_ms: None,
+        devices: devices.into(),
+    });
+
+    let html = report.document("").html();
+    assert_eq!(html.matches("a spare").count(), 1, "{html}");
+    assert!(html.contains("a, b: a spare") && html.contains("c (passed): not verified"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cases::Overview;
-use cases::timeline::{Source, Timeline};
+use cases::timeline::{Source, Timeline, Times};
 use clap::Args;
 use common::text::counted;
 use kms_client::Client;
@@ -19,6 +19,7 @@ use crate::error::{Failure, Reason};
 use crate::out_file::file_name;
 use crate::output::{Format, Output, json, print, print_note, table_pages};
 use crate::report_file::{self, FileFormat};
+use crate::screen;
 use crate::time::{shown, with_shown_times};
 
 #[derive(Args, Debug)]
@@ -228,6 +229,10 @@ impl Output for TimelineView {
     fn text(&self) -> String {
         let mut text = "\n".to_owned();
         for (label, value) in self.0.times.labelled() {
+            let label = match label {
+                Times::TO_RETURN => screen::choose(label, "to recover"),
+                _ => label,
+            };
             text += &format!("{label:<11} {value}\n");
         }
         text.extend(

@@ -1,11 +1,12 @@
-//! `ward finding decisions`: the documents in the cluster, whether or not they still apply.
+//! `ward finding decisions`: the documents in the cluster, and whether they still apply.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use clap::Args;
 use common::document::DocumentKind;
 use common::text::{counted, first_of};
-use findings::{Decision, Target, Who};
+use findings::{Decision, Decisions, Findings, Outcome, Target, Who};
 use inventory::documents::{Named, load};
 use inventory::phrases;
 use kms_client::Client;
@@ -37,26 +38,66 @@ pub(super) async fn run(
         let count = counted(unreadable as u64, "decision");
         print_note(format_args!("This version of ward cannot read {count}."));
     }
+    let in_force = Box::pin(names_in_force(client, &decisions)).await;
+    if let Err(failure) = &in_force {
+        let why = failure.sentence();
+        print_note(format_args!(
+            "Which decisions are in force is unknown: {why}."
+        ));
+    }
+
     let last_ms = arguments
         .last
         .map_or(u64::MAX, |last| last.as_secs().saturating_mul(1_000));
     let since_ms = sys::clock::wall_ms().saturating_sub(last_ms);
     decisions.retain(|it| it.stored.written_ms >= since_ms);
     decisions.reverse();
-    print(format, &DecisionList(decisions))
+
+    let listed = decisions.into_iter().map(|named| {
+        let state = match &in_force {
+            _ if named.stored.value.outcome == Outcome::Withdrawn => None,
+            Ok(names) if names.contains(&named.name) => Some("in_force"),
+            Ok(_) => Some("lapsed"),
+            Err(_) => Some("unknown"),
+        };
+        Listed { named, state }
+    });
+    print(format, &DecisionList(listed.collect()))
+}
+
+async fn names_in_force(
+    client: &Client,
+    decisions: &[Named<Decision>],
+) -> Result<HashSet<String>, Failure> {
+    if decisions.is_empty() {
+        return Ok(HashSet::new());
+    }
+    let findings = Findings::connect(client).await?.all().await?;
+    Ok(Decisions::new(decisions.to_vec()).names_in_force(&findings))
+}
+
+#[derive(Serialize)]
+struct Listed {
+    #[serde(flatten)]
+    named: Named<Decision>,
+    /// A withdrawal has none.
+    state: Option<&'static str>,
 }
 
 #[derive(Serialize)]
 #[serde(transparent)]
-struct DecisionList(Vec<Named<Decision>>);
+struct DecisionList(Vec<Listed>);
 
 impl Output for DecisionList {
     fn text(&self) -> String {
         if self.0.is_empty() {
             return "No decisions.\n".to_owned();
         }
-        let mut table = Table::new(&["DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON"]);
-        for Named { stored, .. } in &self.0 {
+        let mut table = Table::new(&[
+            "DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON", "STATE",
+        ]);
+        for Listed { named, state } in &self.0 {
+            let stored = &named.stored;
             let it = &stored.value;
             let outcome = stored.value.outcome.as_str();
             let targets: Vec<_> = it.targets.iter().map(target).collect();
@@ -71,6 +112,7 @@ impl Output for DecisionList {
                 shortened(&targets.join("; "), 60),
                 it.owner.clone(),
                 it.reason.clone(),
+                state.unwrap_or_default().replace('_', " "),
             ]);
         }
         table.text() + &count_line(self.0.len(), self.0.len(), "decision")

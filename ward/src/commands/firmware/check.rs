@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use cases::checks::record_firmware;
+use cases::checks::{FirmwareCheck, record_firmware};
 use clap::{ArgGroup, Args};
 use common::error::Error;
 use common::reason::Reason as KmsReason;
@@ -41,7 +41,7 @@ pub(crate) struct CheckArguments {
     /// If it is approved, copy it into this folder; another file of its name is not replaced.
     #[arg(long, value_name = "DIR")]
     copy_to: Option<PathBuf>,
-    /// If it is approved, record that in this case, for the case's step `firmware`.
+    /// Record the result in this case, for its step `firmware`; a refusal is a lapse.
     #[arg(long, value_name = "CASE")]
     case: Option<String>,
 }
@@ -72,7 +72,43 @@ pub(super) async fn check(
     arguments: CheckArguments,
 ) -> Result<(), Failure> {
     let file = ImageFile::open(&arguments.file)?;
-    let image = approved.check(&file).map_err(refusal)?;
+    let checked = match Box::pin(check_file(client, format, approved, &arguments, &file)).await {
+        Ok(checked) => checked,
+        Err(failure) => {
+            if let Some(case) = &arguments.case
+                && *failure.reason() == Reason::NOT_APPROVED
+            {
+                let refused = FirmwareCheck::Refused {
+                    sha256: &file.sha256(),
+                    why: failure.sentence(),
+                };
+                print_recorded(
+                    case,
+                    Box::pin(record_refusal(client, case, &arguments, refused)).await,
+                );
+            }
+            return Err(failure);
+        }
+    };
+
+    print(format, &checked)?;
+    if let Some(case) = &arguments.case {
+        let ids = Vec::from_iter(checked.devices.iter().map(|it| it.device_id.clone()));
+        let accepted = FirmwareCheck::Approved(&checked.image);
+        let recorded = Box::pin(record_firmware(client, case, accepted, &ids)).await;
+        print_recorded(case, recorded.map_err(Failure::from));
+    }
+    Ok(())
+}
+
+async fn check_file(
+    client: &Client,
+    format: Format,
+    approved: &Approved,
+    arguments: &CheckArguments,
+    file: &ImageFile,
+) -> Result<Checked, Failure> {
+    let image = approved.check(file).map_err(refusal)?;
     let waiver = arguments.without_feeds.as_deref();
     let without_feeds_reason = refuse_listed(client, file.sha256(), waiver).await?;
 
@@ -83,7 +119,7 @@ pub(super) async fn check(
         .clone()
         .filter(|it| !it.trim().is_empty());
     let mut devices = Vec::new();
-    for row in targets(&snapshot, &arguments)? {
+    for row in targets(&snapshot, arguments)? {
         image.check_device(row).map_err(refusal)?;
         let downgrade = image.downgrade(row);
         if let (Some(why), None) = (&downgrade, &reason) {
@@ -100,38 +136,43 @@ pub(super) async fn check(
     let mut copied_to = None;
     if let Some(folder) = &arguments.copy_to {
         let name = arguments.file.file_name().unwrap_or_default();
-        copy(&file, folder, name)?;
+        copy(file, folder, name)?;
         copied_to = Some(folder.join(name).display().to_string());
     }
-    let checked = Checked {
+    Ok(Checked {
         image,
         devices,
         downgrade_reason: reason,
         without_feeds_reason,
         copied_to,
-    };
-    print(format, &checked)?;
-    if let Some(case) = &arguments.case {
-        record(client, case, &checked).await;
-    }
-    Ok(())
+    })
+}
+
+/// Returns the devices that the case lacks.
+async fn record_refusal(
+    client: &Client,
+    case: &str,
+    arguments: &CheckArguments,
+    refused: FirmwareCheck<'_>,
+) -> Result<Vec<String>, Failure> {
+    let snapshot = Snapshot::load(client).await?;
+    let rows = targets(&snapshot, arguments)?;
+    let ids = Vec::from_iter(rows.iter().map(|row| row.id.clone()));
+    Ok(Box::pin(record_firmware(client, case, refused, &ids)).await?)
 }
 
 /// The verdict on the file does not depend on the case.
-async fn record(client: &Client, case: &str, checked: &Checked) {
-    let ids: Vec<_> = checked
-        .devices
-        .iter()
-        .map(|it| it.device_id.clone())
-        .collect();
-    let recorded = Box::pin(record_firmware(client, case, &checked.image, &ids)).await;
+fn print_recorded(case: &str, recorded: Result<Vec<String>, Failure>) {
     print_plain(match recorded {
         Ok(others) if others.is_empty() => format!("recorded in case {case}"),
         Ok(others) => format!(
             "recorded in case {case}, which lacks {}",
             first_of(&others, 5)
         ),
-        Err(error) => format!("warning: recording it in case {case} has failed: {error}"),
+        Err(failure) => format!(
+            "warning: recording it in case {case} has failed: {}",
+            failure.sentence()
+        ),
     });
 }
 

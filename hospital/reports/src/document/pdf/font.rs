@@ -1,5 +1,5 @@
-//! Chooses the font of a text: Helvetica, which every reader of PDF has, or else the embedded
-//! Arimo. A character that both lack becomes `?`.
+//! Chooses the font of a document: Helvetica, which every reader of PDF has, or else the
+//! embedded Arimo. A character that both lack becomes `?`.
 
 use pdf_writer::{Name, Pdf, Ref};
 use unicode_normalization::UnicodeNormalization;
@@ -8,20 +8,11 @@ use super::arimo::{Arimo, Glyph};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Font {
-    is_embedded: bool,
-    is_bold: bool,
+    pub(super) is_embedded: bool,
+    pub(super) is_bold: bool,
 }
 
 impl Font {
-    pub(super) fn of(text: &str, is_bold: bool) -> Self {
-        let arimo = Arimo::of_weight(is_bold);
-        let needs_arimo = |letter: char| code(letter).is_none() && arimo.glyph(letter).is_some();
-        Self {
-            is_embedded: text.nfc().any(needs_arimo),
-            is_bold,
-        }
-    }
-
     pub(super) fn name(self) -> Name<'static> {
         if self.is_embedded {
             Arimo::of_weight(self.is_bold).name
@@ -53,6 +44,12 @@ impl Font {
             .encoding_predefined(Name(b"WinAnsiEncoding"));
         id
     }
+}
+
+pub(super) fn needs_embedding(text: &str) -> bool {
+    let arimo = Arimo::of_weight(false);
+    text.nfc()
+        .any(|letter| code(letter).is_none() && arimo.glyph(letter).is_some())
 }
 
 pub(super) fn can_encode(text: &str) -> bool {

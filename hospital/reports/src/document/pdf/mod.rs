@@ -33,12 +33,14 @@ impl Document {
         let kids = ids.iter().map(|(page, _)| *page);
         pdf.pages(tree).kids(kids).count(ids.len() as i32);
 
+        let is_embedded = self.texts(&pages).any(font::needs_embedding);
         let mut used = BTreeSet::new();
         for (index, (strip, (_, stream))) in pages.iter().zip(&ids).enumerate() {
             let number = format!("Page {} of {}", index + 1, pages.len());
             let mut content = Content::new();
-            draw(&mut content, &mut used, &strip.shapes, scale);
-            draw(&mut content, &mut used, &self.footer_of(strip, number), 1.0);
+            draw(&mut content, &mut used, &strip.shapes, scale, is_embedded);
+            let footer = self.footer_of(strip, number);
+            draw(&mut content, &mut used, &footer, 1.0, is_embedded);
             pdf.stream(*stream, &content.finish());
         }
 
@@ -51,6 +53,22 @@ impl Document {
             page.resources().fonts().pairs(fonts.iter().copied());
         }
         pdf.finish()
+    }
+
+    /// Whether [`Self::pdf`] has `?` in place of characters that its font lacks.
+    #[must_use]
+    pub fn pdf_lacks_characters(&self) -> bool {
+        let pages = layout::pages(self, WIDTH, HEIGHT);
+        !self.texts(&pages).all(font::can_encode)
+    }
+
+    fn texts<'a>(&'a self, pages: &'a [Strip]) -> impl Iterator<Item = &'a str> {
+        let shapes = pages.iter().flat_map(|page| &page.shapes);
+        let labels = shapes.filter_map(|shape| match shape {
+            Shape::Label(label) => Some(label.text.as_str()),
+            Shape::Rect(_) => None,
+        });
+        labels.chain([self.footer.as_str()])
     }
 
     /// The largest scale at which it has two pages; if there is none, more pages at full size.
@@ -93,7 +111,13 @@ impl Document {
 }
 
 /// Shapes count down from the top left corner of the text, and PDF counts up.
-fn draw(content: &mut Content, used: &mut BTreeSet<Font>, shapes: &[Shape], scale: f32) {
+fn draw(
+    content: &mut Content,
+    used: &mut BTreeSet<Font>,
+    shapes: &[Shape],
+    scale: f32,
+    is_embedded: bool,
+) {
     let mut current = None;
     let mut set_tone = |content: &mut Content, tone: Tone| {
         if current.replace(tone) == Some(tone) {
@@ -117,7 +141,10 @@ fn draw(content: &mut Content, used: &mut BTreeSet<Font>, shapes: &[Shape], scal
                     x -= font::width(&it.text, it.size, it.is_bold) / 2.0;
                 }
                 set_tone(content, it.tone);
-                let font = Font::of(&it.text, it.is_bold);
+                let font = Font {
+                    is_embedded,
+                    is_bold: it.is_bold,
+                };
                 used.insert(font);
                 content.begin_text();
                 content.set_font(font.name(), it.size);
