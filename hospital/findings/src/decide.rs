@@ -13,9 +13,8 @@ use jiff::tz::TimeZone;
 use kms_client::Client;
 use serde::Serialize;
 
-use crate::decision::{Decision, Outcome, Target, Who};
+use crate::decision::{Decision, Outcome, Target, UNCLEAR_SYSTEM, UNNAMED_MODEL, Who};
 use crate::documents::write;
-use crate::evaluation::Rule;
 use inventory::documents::check_length;
 use inventory::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX};
 
@@ -137,10 +136,10 @@ fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
         "a decision needs a reason"
     } else if is_acceptance && (choice.until_ms <= now_ms || timestamp(choice.until_ms).is_none()) {
         "an acceptance needs an end in the future, such as 90d"
-    } else if is_answer && finding.rule == Rule::UnclearSystem.as_str() {
+    } else if is_answer && finding.rule == UNCLEAR_SYSTEM {
         "to answer this question, declare edition and release with `ward model edit MODEL \
          --operating-system NAME`, or with `ward device edit`"
-    } else if is_answer && finding.rule == Rule::UnnamedModel.as_str() {
+    } else if is_answer && finding.rule == UNNAMED_MODEL {
         "to answer this question, declare the product's name with `ward model edit MODEL \
          --other-names NAME`, or with `ward device edit`"
     } else if choice.outcome == Outcome::Affected && finding.rule != QUESTION {
@@ -296,11 +295,11 @@ mod tests {
     #[test]
     fn a_question_about_the_inventory_names_the_option_that_answers_it() {
         for (rule, option) in [
-            (Rule::UnclearSystem, "--operating-system"),
-            (Rule::UnnamedModel, "--other-names"),
+            (UNCLEAR_SYSTEM, "--operating-system"),
+            (UNNAMED_MODEL, "--other-names"),
         ] {
             let finding = Finding {
-                rule: rule.as_str().to_owned(),
+                rule: rule.to_owned(),
                 ..Finding::default()
             };
             for outcome in [

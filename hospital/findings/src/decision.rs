@@ -87,3 +87,7 @@ impl Outcome {
         }
     }
 }
+
+/// The rules of the questions that a declaration answers, and no decision.
+pub(crate) const UNCLEAR_SYSTEM: &str = "unclear-system";
+pub(crate) const UNNAMED_MODEL: &str = "unnamed-model";

@@ -3,6 +3,8 @@
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::Finding;
 
+use crate::decision::{UNCLEAR_SYSTEM, UNNAMED_MODEL};
+
 /// What a finding is about. Each has a file in `rules`, and an arm in `resolution`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
@@ -138,9 +140,9 @@ impl Rule {
             Self::SupportEnding => "support-ending",
             Self::SuricataAlert => "suricata-alert",
             Self::UnapprovedFirmware => "unapproved-firmware",
-            Self::UnclearSystem => "unclear-system",
+            Self::UnclearSystem => UNCLEAR_SYSTEM,
             Self::UnexpectedMessage => "unexpected-message",
-            Self::UnnamedModel => "unnamed-model",
+            Self::UnnamedModel => UNNAMED_MODEL,
             Self::UnusedPort => "unused-port",
             Self::UnusedRoute => "unused-route",
             Self::UnusualVolume => "unusual-volume",
