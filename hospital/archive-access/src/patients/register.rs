@@ -180,18 +180,22 @@ impl Register {
                 row.1.insert(device.as_str());
             }
         }
-        let rows = rows.into_iter().map(|((owner, id, _), (entry, devices))| {
-            let (number, authority) = id;
-            vec![
-                owner.map_or_else(String::new, |index| (index + 1).to_string()),
-                visible_value(number).into_owned(),
-                visible_value(&authority).into_owned(),
-                Vec::from_iter(devices).join(" "),
-                formatted(entry.first_ms, TIME_IN_INDEX),
-                formatted(entry.last_ms, TIME_IN_INDEX),
-                entry.messages.to_string(),
-            ]
-        });
+        let rows = rows
+            .into_iter()
+            .map(|((owner, id, person), (entry, devices))| {
+                let (number, authority) = id;
+                let shared = if person.is_some() { "yes" } else { "no" };
+                vec![
+                    owner.map_or_else(String::new, |index| (index + 1).to_string()),
+                    visible_value(number).into_owned(),
+                    visible_value(&authority).into_owned(),
+                    Vec::from_iter(devices).join(" "),
+                    formatted(entry.first_ms, TIME_IN_INDEX),
+                    formatted(entry.last_ms, TIME_IN_INDEX),
+                    entry.messages.to_string(),
+                    shared.to_owned(),
+                ]
+            });
         let text = HEADING.to_owned() + &table(rows);
         if text.is_ascii() {
             text
@@ -235,7 +239,7 @@ fn contradicts<'a>(one: &BTreeSet<Key<'a>>, other: &BTreeSet<Key<'a>>) -> bool {
         .any(|key| authorities.contains(&key.0))
 }
 
-const HEADING: &str = "patient,identifier,authority,devices,first,last,messages\n";
+const HEADING: &str = "patient,identifier,authority,devices,first,last,messages,shared\n";
 
 /// Each is held in memory for each list and device that has it, with up to 2 KB.
 const IDENTIFIERS_MAX: usize = 500_000;

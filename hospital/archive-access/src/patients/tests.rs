@@ -168,7 +168,7 @@ fn with_plain_text_no_patient_is_an_unknown_number() {
 fn no_identifier_is_a_formula() {
     let csv = count_of("=1^^^H =1^^^H").csv();
     assert!(
-        csv.contains("\n1,'=1,H,mon-1,") && csv.ends_with(",2\n"),
+        csv.contains("\n1,'=1,H,mon-1,") && csv.ends_with(",2,no\n"),
         "{csv}"
     );
 }
@@ -341,6 +341,7 @@ fn traffic_past_ward_leaves_no_upper_bound() {
 #[test]
 fn people_who_share_an_identifier_have_a_row_each_without_their_names() {
     let csv = count_of("7||Ash 7||Ash 7||Elm UNKNOWN||Oak").csv();
+    assert_eq!(csv.matches(",yes\n").count(), 3, "{csv}");
     assert_eq!(csv.matches("\n1,7,,mon-1,").count(), 2, "{csv}");
     assert!(
         csv.contains("\n,UNKNOWN,") && !csv.to_uppercase().contains("ASH"),
