@@ -230,15 +230,29 @@ fn skip_reason(name: &str) -> Option<&'static str> {
         "provider-metadata.json",
         "service.json",
     ];
-    const PARTS_OF_INDEXES: [&str; 3] = ["feed-tlp-", "category-tlp-", "schema.json"];
+    const PARTS_OF_INDEXES: [&str; 2] = ["feed-tlp-", "category-tlp-"];
+    let is_index =
+        INDEXES.contains(&name) || PARTS_OF_INDEXES.iter().any(|part| name.contains(part));
     let ends_with = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
     if ends_with(&[".asc", ".sha256", ".sha512"]) {
         Some("a hash or signature")
     } else if !ends_with(&[".json", ".csv", ".gz"]) {
         Some("not .json, .csv or .gz")
-    } else if INDEXES.contains(&name) || PARTS_OF_INDEXES.iter().any(|part| name.contains(part)) {
+    } else if is_index || is_schema(name) {
         Some("an index or schema")
     } else {
         None
     }
+}
+
+/// The published names of the formats' schemas, and of those that they import: `cvss-v3.1.json`.
+fn is_schema(name: &str) -> bool {
+    let is_in_version = |letter: char| letter.is_ascii_digit() || ".-_v".contains(letter);
+    let stem = name
+        .trim_end_matches(".json")
+        .trim_end_matches(is_in_version);
+    name.contains("schema.json")
+        || stem.ends_with("schema")
+        || stem.starts_with("cve_record_format")
+        || (stem == "cvss" && name.starts_with("cvss-v"))
 }

@@ -103,6 +103,9 @@ pub struct Advisory {
     pub updated_ms: u64,
     /// Whether its publisher has withdrawn it. It then affects nothing.
     pub withdrawn: bool,
+    /// Whether somebody denies that it is a vulnerability. It applies all the same.
+    #[serde(skip)]
+    pub is_disputed: bool,
     /// In the order of the file.
     pub vulnerabilities: Vec<Vulnerability>,
     /// Its products and remediations, prepared for matching.

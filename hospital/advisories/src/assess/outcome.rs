@@ -230,6 +230,7 @@ fn of_version<'a>(entry: &'a Entry, range: &'a Range, version: &'a Version) -> O
     }
     if position == Position::Inside
         && let Some(outcome) = of_earlier_train(entry, range, version, anchor)
+            .or_else(|| of_reached_end(range, version))
     {
         return Some(outcome);
     }
@@ -319,6 +320,19 @@ fn of_earlier_train<'a>(
             ),
         )
     })
+}
+
+/// "Before 1.8, before 2.4": 1.8 probably has the fix, but no start shows that these are trains.
+fn of_reached_end<'a>(range: &Range, version: &Version) -> Option<Outcome<'a>> {
+    if !range.ends_are_fixes {
+        return None;
+    }
+
+    let ends: Vec<&Version> = range.ends().collect();
+    let same = ends.iter().copied().find(|end| version.is(end));
+    let fix = same.or_else(|| version.fix_among(ends.iter().copied()))?;
+    let reason = format!("{}, and {fix} may be its fix", unsettled(range, version));
+    Some(Outcome::new(Strength::Possible, reason))
 }
 
 /// A version at or after the end of the range is clear once it has the fix. Without a fix, only

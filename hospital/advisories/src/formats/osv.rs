@@ -53,6 +53,7 @@ pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
         url: url.unwrap_or_default(),
         updated_ms: time_ms(raw(&root["modified"]), "modified")?,
         withdrawn: !raw(&root["withdrawn"]).is_empty(),
+        is_disputed: false,
         vulnerabilities,
         content,
     })

@@ -26,6 +26,8 @@ pub(crate) struct Range {
     pub(crate) is_complete: bool,
     /// It is about one release train, and states nothing on earlier ones.
     pub(crate) is_train: bool,
+    /// Each interval ends before a fix of the same vulnerability, and has no start.
+    pub(crate) ends_are_fixes: bool,
     /// Part of its text was not understood: nothing is outside for certain.
     pub(crate) is_approximate: bool,
     /// Such a part directly follows a version.

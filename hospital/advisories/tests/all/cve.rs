@@ -55,6 +55,13 @@ fn listed_versions_clear_only_what_they_exclude() {
         version=2.4,lessThan=2.4 | 1.0 | | 2.4
         version=unspecified,lessThan=2.4 | 1.0 | | 2.4
         version=2.0,lessThan=2.* | 2.7 | | 3.0
+        version=1.3.0,lessThan=1.3.0*,default=unknown | 1.3.0; 1.3.5; 2.0 | 1.2 |
+        version=1.3.0,lessThan=1.3* | 1.3.5; 2.0 | | 1.2
+        version=1.3.0,lessThan=Lumera* | 1.3.5 | | 1.2
+        version=1.3.0,lessThan=1.3*,fixedAt=1.3.4 | 1.3.2 | | 1.3.4
+        version=1.3.4,lessThan=1.3*,status=unaffected | | 2.0 |
+        version=1.3.4,lessThan=unspecified,status=unaffected | | 2.0 |
+        lessThan=2.4* | | 2.4.1 |
         version=2.0,lessThan=*,fixedAt=2.4 | 2.3 | | 2.4; 3.0
         version=2.4,lessThan=*,status=unaffected,default=affected | 2.3 | | 2.4; 3.0
         version=2.4,lessThanOrEqual=2.4,status=unaffected | | 2.3 |
@@ -70,6 +77,32 @@ fn listed_versions_clear_only_what_they_exclude() {
         lessThan=1234,versionType=git | | 2000 |";
     check_table(table, |fields, version| {
         answer(&catalog(&[&listed(fields, "A flaw.")]), "Lumera", version)
+    });
+}
+
+#[test]
+fn items_with_one_bound_are_read_together() {
+    let table = "
+        >=2.0 <=2.4 >=3.0 <3.2 | 2.0; 2.4; 3.1 | 1.0; 2.5; 3.2; 7.0 |
+        <=2.4 >=2.0 <3.2 >=3.0 | 2.0; 2.4; 3.1 | 1.0; 2.5; 3.2; 7.0 |
+        >=2.0 <=2.4 >=3.0 | 2.1; 7.0 | 2.5 |
+        >=3.0 <=2.4 | 1.0; 7.0 | |
+        >=5.1.0-0 <=5.1.0-3 | 5.1.0-2 | 7.0 |
+        <1.8 <2.4 | 1.7; 2.0 | 1.8; 1.9 | 2.4
+        <9.1R8.5 <9.1R7.4 <12.6R2.3 | 9.1R8.4; 12.1R1 | 9.1R7.4; 9.1R8.5; 9.1R8.6 |";
+    let item = |bound: &str| {
+        let (sign, version) = bound.split_at(bound.find(char::is_numeric).unwrap());
+        let (start, field, end) = match sign {
+            ">=" => (version, "lessThan", "unspecified"),
+            "<=" => ("unspecified", "lessThanOrEqual", version),
+            _ => (version, "lessThan", version),
+        };
+        json!({"status": "affected", "version": start, field: end})
+    };
+    check_table(table, |bounds, version| {
+        let items: Vec<Value> = bounds.split(' ').map(item).collect();
+        let product = json!({"vendor": "Norvane", "product": "Lumera", "versions": items});
+        answer(&catalog(&[&record(product, "A flaw.")]), "Lumera", version)
     });
 }
 

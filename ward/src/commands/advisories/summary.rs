@@ -216,7 +216,7 @@ impl Output for Summary {
             let affected = totals.affected_devices;
             let questions = totals.question_devices;
             lines[0] += &format!(
-                ": {} of your devices {} concerned, {} more {} your answer",
+                ": {} of your devices {} concerned, {} more {} your answer (in all feeds)",
                 grouped(affected),
                 if affected == 1 { "is" } else { "are" },
                 grouped(questions),

@@ -24,10 +24,13 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     for skipped in ["2024/a.json.sha512", "changes.csv", ".git/c.json"] {
         write(&folder, skipped, "no advisory");
     }
+    for schema in ["cvss-v3.1.json", "csaf_schema_2.0.json"] {
+        write(&folder, schema, "{}");
+    }
     let output = run(&stack, &format!("advisory add {}", folder.display()));
     let first = "2 advisories read, 0 refused: 1 of your devices is concerned, 1 more needs your \
-                 answer\n";
-    let files = "5 files: 2 taken, 3 skipped, 0 refused";
+                 answer (in all feeds)\n";
+    let files = "7 files: 2 taken, 5 skipped, 0 refused";
     assert_prints(
         output,
         &[

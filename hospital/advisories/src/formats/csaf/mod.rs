@@ -59,6 +59,7 @@ pub(super) fn read(root: &Value) -> Result<Advisory, ParseError> {
         url: url(document),
         updated_ms,
         withdrawn,
+        is_disputed: false,
         content,
     })
 }

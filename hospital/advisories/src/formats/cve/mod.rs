@@ -50,6 +50,7 @@ pub(crate) fn read(record: &CveRecord) -> Result<Advisory, ParseError> {
         id,
         title,
         withdrawn,
+        is_disputed: is_disputed(record),
         content,
         ..Advisory::default()
     })
@@ -119,16 +120,18 @@ fn add_fixes(content: &mut Content, solution: &str) {
 }
 
 /// A dispute proves nothing about a device, so it is only shown.
+fn is_disputed(record: &CveRecord) -> bool {
+    let mut tags = record.containers().flat_map(|it| strings(&it["tags"]));
+    tags.any(|tag| tag == "disputed") || record.description().starts_with(DISPUTED)
+}
+
 fn title(record: &CveRecord) -> String {
     let description = record.description();
-    let mut tags = record.containers().flat_map(|it| strings(&it["tags"]));
-    let is_disputed = tags.any(|tag| tag == "disputed") || description.starts_with(DISPUTED);
-
     let title = match text(&record.cna()["title"], NAME_CHARS_MAX) {
         title if title.is_empty() => clean(description.trim_start_matches(DISPUTED), SUMMARY_CHARS),
         title => title,
     };
-    if is_disputed {
+    if is_disputed(record) {
         format!("Disputed: {title}")
     } else {
         title

@@ -22,6 +22,13 @@ pub(super) fn by_status(product: &Value) -> BTreeMap<Status, Versions> {
         add(&mut all, status, versions);
     }
 
+    for versions in all.values_mut() {
+        if let Versions::Some(range) = versions {
+            join_halves(range);
+            range.ends_are_fixes = range.intervals.iter().all(is_before_fix);
+        }
+    }
+
     match raw(&product["defaultStatus"]) {
         "affected" => {
             let others = all.get(&Status::NotAffected).map_or(Versions::All, outside);
@@ -32,7 +39,7 @@ pub(super) fn by_status(product: &Value) -> BTreeMap<Status, Versions> {
         _ => {
             // Nothing is stated about the versions before a range.
             if let Some(Versions::Some(range)) = all.get_mut(&Status::Affected) {
-                range.is_train = range.listed.is_empty();
+                range.is_train = range.listed.is_empty() && !range.is_approximate;
             }
         }
     }
@@ -68,6 +75,38 @@ fn add(all: &mut BTreeMap<Status, Versions>, status: Status, more: Versions) {
         }
     };
     all.insert(status, united);
+}
+
+/// Records converted from format 4 have "from 2.0" and "up to 2.4" as two items, which would cover
+/// every version. The record does not state that they belong together, so the result clears none.
+fn join_halves(range: &mut Range) {
+    for next in std::mem::take(&mut range.intervals) {
+        if let Some(last) = range.intervals.last_mut()
+            && let Some(whole) = joined(last, &next).or_else(|| joined(&next, last))
+        {
+            *last = whole;
+            range.is_approximate = true;
+        } else {
+            range.intervals.push(next);
+        }
+    }
+}
+
+fn joined(from: &Interval, until: &Interval) -> Option<Interval> {
+    let (Some(low), None, None, Some(high)) = (&from.low, &from.high, &until.low, &until.high)
+    else {
+        return None;
+    };
+    let is_empty = high.inclusion == Inclusion::Excluded && high.version.is(&low.version);
+    (high.version.reaches(&low.version) && !is_empty).then(|| Interval {
+        low: Some(low.clone()),
+        high: Some(high.clone()),
+    })
+}
+
+fn is_before_fix(interval: &Interval) -> bool {
+    let end = interval.high.as_ref();
+    interval.low.is_none() && end.is_some_and(|end| end.inclusion == Inclusion::Excluded)
 }
 
 /// The versions before all that are unaffected. Any other that is not named is left to a person.
@@ -113,7 +152,9 @@ fn of_range(
     end: &Value,
     inclusion: Inclusion,
 ) -> Option<Vec<(Status, Versions)>> {
-    let high = if is_among(raw(end), "* unspecified") {
+    let names_train = inclusion == Inclusion::Excluded && is_starred_name(raw(end));
+    let is_end_unknown = names_train || is_among(raw(end), "unspecified");
+    let high = if is_end_unknown || raw(end) == "*" {
         None
     } else {
         let version = single(&text(end, TEXT_CHARS_MAX))?;
@@ -138,6 +179,9 @@ fn of_range(
     if low.is_none() && start != "0" && status != Status::Affected {
         return None;
     }
+    if names_train && (low.is_none() || status != Status::Affected) {
+        return None;
+    }
 
     let mut parts = Vec::new();
     if low.is_none() && !is_open {
@@ -153,8 +197,21 @@ fn of_range(
         status = status_of(change);
         low = Some(at);
     }
-    parts.push((status, between(low, high)));
+
+    let mut last = between(low, high);
+    // A later release train may be affected again.
+    if is_end_unknown && status == Status::NotAffected {
+        last = approximate(last);
+    }
+    parts.push((status, last));
     Some(parts)
+}
+
+/// The conversion from format 4 ends "from 1.3.0" with the name of its release train and a star:
+/// `1.3.0*`, `1.3*` or `Orbis*`. Unlike `1.*`, that is no bound.
+fn is_starred_name(end: &str) -> bool {
+    let name = end.trim().strip_suffix('*');
+    name.is_some_and(|name| !name.is_empty() && !name.ends_with('.'))
 }
 
 fn status_of(item: &Value) -> Status {

@@ -240,6 +240,9 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
             remedy = format!("{ANSWER} If they are affected: {remedy}");
         }
     }
+    if assessment.advisory.is_disputed {
+        why = format!("disputed CVE: {why}");
+    }
     Detection {
         row,
         subject,

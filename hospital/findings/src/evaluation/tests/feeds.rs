@@ -96,6 +96,25 @@ fn a_cve_of_a_record_and_an_advisory_is_one_finding_on_a_device() {
 }
 
 #[test]
+fn findings_and_questions_say_that_their_record_is_disputed() {
+    for (version, tag) in [("2.1", "disputed"), ("", "disputed"), ("2.1", "other")] {
+        let mut site = Site::default();
+        site.enroll("pump", "Dosimax", version);
+        let versions = json!([{"version": "2.1", "status": "affected"}]);
+        let product = json!({"vendor": "Norvane", "product": "Dosimax", "versions": versions});
+        let record = json!({
+            "cveMetadata": {"cveId": "CVE-2024-0001", "dateUpdated": "2024-01-01"},
+            "containers": {"cna": {"affected": [product], "tags": [tag]}},
+        });
+        site.add(&record.to_string());
+        assert_eq!(site.evaluate(), ["F-1 pump opened"]);
+
+        let is_marked = site.list()[0].why.starts_with("disputed CVE: ");
+        assert_eq!(is_marked, tag == "disputed");
+    }
+}
+
+#[test]
 fn a_bare_order_number_is_one_question_and_clears_nothing() {
     let mut site = Site::default();
     site.enroll("pump", "10849123", "2.1");
