@@ -2,6 +2,8 @@
 //!
 //! `dates.txt` has the dates that Ward ships, with their sources.
 
+mod builds;
+mod numbered;
 mod release;
 mod terms;
 mod windows;
@@ -10,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use self::release::{Release, SupportEnd};
-use self::terms::{is_number, terms};
+use self::terms::{is_among, is_number, terms};
 
 /// A file of endoflife.date.
 #[derive(Debug, Clone, Default)]
@@ -50,8 +52,8 @@ impl SupportDates {
         dates.notes.clear();
         if shipped().all(|release| release.product != product) {
             dates.notes.push(format!(
-                "by its name it is about a further system {product:?}; to update a system that \
-                 Ward knows, name it as endoflife.date does, such as windows.json"
+                "it adds the system {product:?}, for which Ward ships no dates; if it was meant to \
+                 update another system, give it that system's name, such as windows.json"
             ));
         }
         dates
@@ -76,24 +78,33 @@ impl Systems {
         Self { by_product }
     }
 
-    /// The releases that a text may mean. `None` if it names no known product, and empty if it
-    /// names several, or a release that is not known.
+    /// The releases that a text may mean. `None` if it resembles no known product. Empty if it
+    /// names several, or has a term that is not understood, since that may name another product.
     #[must_use]
     pub fn candidates(&self, text: &str) -> Option<Vec<&Release>> {
-        let typed = terms(text);
-        let is_windows = windows::is_named(&typed);
+        let all_terms = terms(text);
+        let typed = without_kernel(&all_terms);
+        let is_windows = windows::is_named(typed);
 
-        match self.other_products(&typed)[..] {
-            [] if is_windows => {
+        let mut releases = match self.other_products(typed)[..] {
+            [] if is_windows || windows::is_implied(typed) => {
                 let all = windows::PRODUCTS
                     .into_iter()
                     .flat_map(|it| self.releases(it));
-                Some(windows::candidates(typed, all))
+                windows::candidates(typed.to_vec(), all)
             }
-            [] => None,
-            [product] if !is_windows => Some(self.numbered(product, &typed)),
-            _ => Some(Vec::new()),
+            [] if !typed.iter().any(|term| self.suggests_product(term)) => return None,
+            [product] if !is_windows => {
+                numbered::candidates(product, typed, self.releases(product))
+            }
+            _ => Vec::new(),
+        };
+
+        // These state a range or a doubt, and are no terms.
+        if text.contains(['<', '>', '≤', '≥', '+', '?']) {
+            releases.clear();
         }
+        Some(releases)
     }
 
     fn releases<'a>(&'a self, product: &str) -> impl Iterator<Item = &'a Release> + use<'a> {
@@ -126,43 +137,26 @@ impl Systems {
             .collect()
     }
 
-    /// The releases that any number of the text may mean; all of them if it has none.
-    fn numbered(&self, product: &str, typed: &[String]) -> Vec<&Release> {
-        let service_pack = typed
-            .iter()
-            .find_map(|term| term.strip_prefix("sp").filter(|it| is_number(it)));
-        let numbers =
-            typed
-                .iter()
-                .filter(|term| is_number(term))
-                .map(|number| match service_pack {
-                    Some(pack) => format!("{number}.{pack}."),
-                    None => format!("{number}."),
-                });
-        let numbers = Vec::from_iter(numbers);
-
-        let is_meant = |release: &&Release| {
-            let cycle = format!("{}.", release.cycle);
-            let fits = |number: &String| number.starts_with(&cycle) || cycle.starts_with(number);
-            numbers.is_empty() || numbers.iter().any(fits)
+    /// Whether a term is a product's name with a typing error, or belongs to a related system.
+    fn suggests_product(&self, term: &str) -> bool {
+        let is_similar = |product: &String| {
+            product.len() >= MISTYPED_BYTES_MIN && strsim::damerau_levenshtein(product, term) == 1
         };
-        let mut meant = Vec::from_iter(self.releases(product).filter(is_meant));
-
-        // Solaris has the releases `11` and `11.4`, and the second does not mean the first.
-        if let [number] = &numbers[..]
-            && let Some(exact) = meant.iter().copied().find(|release| {
-                release.cycle.contains('.') && number.starts_with(&format!("{}.", release.cycle))
-            })
-        {
-            meant = vec![exact];
-        }
-        meant
+        is_among(RELATED_SYSTEMS, term) || self.by_product.keys().any(is_similar)
     }
 }
 
 impl Default for Systems {
     fn default() -> Self {
         Self::new(Vec::new())
+    }
+}
+
+/// Scanners write `Linux Kernel 3.10 on CentOS 7`.
+fn without_kernel(typed: &[String]) -> &[String] {
+    match typed.iter().position(|term| term == "on") {
+        Some(at) if typed.starts_with(&terms("linux kernel")) => &typed[at + 1..],
+        Some(_) | None => typed,
     }
 }
 
@@ -174,3 +168,9 @@ fn shipped() -> impl Iterator<Item = Release> {
             Release::of_line(line).expect("every test that has a catalog reads the shipped dates")
         })
 }
+
+/// Shorter names are one letter away from ordinary words.
+const MISTYPED_BYTES_MIN: usize = 6;
+
+/// `el` is in the kernel versions of RHEL and its rebuilds.
+const RELATED_SYSTEMS: &str = "microsoft hyper dos msdos sunos el raspbian suse";

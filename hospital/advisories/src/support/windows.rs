@@ -1,8 +1,9 @@
 //! Which releases of Windows a text may mean. What the text leaves open stays open, since editions
 //! of one version end years apart.
 
+use super::builds;
 use super::release::Release;
-use super::terms::{is_number, terms};
+use super::terms::{is_among, is_neutral, is_number, terms};
 
 pub(super) const PRODUCTS: [&str; 3] = ["windows", "windows-embedded", "windows-server"];
 
@@ -18,11 +19,26 @@ pub(super) fn is_named(typed: &[String]) -> bool {
         .any(|term| ["windows", "xp", "vista"].contains(&term.as_str()))
 }
 
+/// Whether a text begins like a name from which `Windows` is left out, such as `Server 2008`.
+pub(super) fn is_implied(typed: &[String]) -> bool {
+    let mut rest = typed
+        .iter()
+        .skip_while(|term| is_among("microsoft ms", term));
+    rest.next()
+        .is_some_and(|term| is_among("server embedded compact nt", term))
+        && rest
+            .next()
+            .is_some_and(|term| is_number(term) || is_among("standard compact", term))
+}
+
+/// Empty if a term is not understood.
 pub(super) fn candidates<'a>(
     typed: Vec<String>,
     all: impl Iterator<Item = &'a Release>,
 ) -> Vec<&'a Release> {
     let mut typed = Name(typed);
+    builds::resolve(&mut typed.0);
+
     // The embedded editions of 2009 are often called XP, on which they are based.
     if typed.has("embedded") && typed.has("2009") {
         typed.0.retain(|term| term != "xp");
@@ -41,10 +57,20 @@ pub(super) fn candidates<'a>(
         left.require(|name| name.version() == Some(version));
     }
 
-    if is_long_term || matches!(typed.version(), Some("10" | "11")) {
+    let has_updates = is_long_term || matches!(typed.version(), Some("10" | "11"));
+    if has_updates {
         left.select_update(&typed);
     } else {
         left.select_edition(&typed);
+    }
+
+    // `select_update` has already applied the updates.
+    for term in typed
+        .0
+        .iter()
+        .filter(|term| !(has_updates && is_update(term)))
+    {
+        left.require(|name| name.explains(term));
     }
     left.0.into_iter().map(|(_, release)| release).collect()
 }
@@ -52,6 +78,16 @@ pub(super) fn candidates<'a>(
 impl Name {
     fn has(&self, term: &str) -> bool {
         self.0.iter().any(|own| own == term)
+    }
+
+    /// Whether a typed term can be a part of this release's name.
+    fn explains(&self, term: &str) -> bool {
+        let is_own = self.has(term) || self.version() == Some(term.trim_end_matches(".0"));
+        let is_edition = EDITIONS
+            .iter()
+            .any(|(mark, editions)| self.has(mark) && is_among(editions, term));
+
+        is_own || is_edition || is_neutral(term)
     }
 
     /// Such as `xp`, `10` or `2012`.
@@ -115,6 +151,16 @@ impl Candidates<'_> {
     }
 
     fn select_edition(&mut self, typed: &Name) {
+        // A number alone, such as 2009 or 1809, may also be an update of Windows 10.
+        if !typed.has("embedded") && !typed.has("compact") {
+            self.require(|name| !name.has("embedded"));
+        }
+        if typed.has("pro") || (typed.has("iot") && !typed.has("server")) {
+            self.require(|name| !name.has("server"));
+        } else if !typed.has("server") {
+            self.require(|name| !name.has("gac"));
+        }
+
         // Whoever has one of these says so.
         for mark in ["server", "compact", "embedded", "r2"] {
             self.prefer(|name| name.has(mark) == typed.has(mark));
@@ -146,6 +192,25 @@ fn is_update(term: &str) -> bool {
             .chars()
             .all(|letter| letter.is_ascii_digit() || letter == 'h')
 }
+
+/// A term of a release's name, and the further terms that people write for such a release.
+const EDITIONS: &[(&str, &str)] = &[
+    (
+        "windows",
+        "microsoft ms pro enterprise iot gac e n w for workstation workstations",
+    ),
+    (
+        "server",
+        "standard datacenter essentials foundation web advanced storage azure full core ltsc",
+    ),
+    ("embedded", "standard p"),
+    ("nt", "3.1 3.5 3.51 4 4.0 server embedded"),
+    ("98", "se second"),
+    ("xp", "tablet pc media center"),
+    ("vista", "basic premium business ultimate"),
+    ("7", "starter basic premium ultimate"),
+    ("compact", "net r2 r3"),
+];
 
 /// Releases of the long-term channel are sold under a year.
 const LONG_TERM_YEARS: [(&str, &str); 5] = [

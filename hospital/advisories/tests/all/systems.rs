@@ -57,6 +57,63 @@ fn a_text_means_exactly_the_releases_that_it_leaves_open() {
 }
 
 #[test]
+fn short_names_builds_and_code_names_are_read() {
+    for (text, expected) in [
+        ("W2K22", "2022"),
+        ("Win2k19", "2019"),
+        ("W2K12R2", "2012-r2"),
+        ("W2K SP4", "2000"),
+        ("Server 2008 R2", "2008-r2-sp1"),
+        ("Embedded Standard 7", "standard-7-sp1"),
+        ("CE 6.0 R3", "ce-6.0"),
+        ("NT 4.0", "nt"),
+        ("SunOS 5.10", "10"),
+        ("Windows Server 2003 R2 SP2", "2003-sp2"),
+        ("Windows Server 2019 1809 10.0.17763", "2019"),
+        ("Windows 10 Enterprise LTSC 10.0 (17763)", "10-1809-e-lts"),
+        ("Microsoft Windows 11 Pro 10.0.22631.4317", "11-23h2-w"),
+        ("Windows 11 Professionnel 24H2", "11-24h2-w"),
+        ("Windows 10 IoTEnterpriseS 21H2", "10-21h2-iot-lts"),
+        ("Windows Embedded Standard 7601 SP1", "standard-7-sp1"),
+        ("Debian stretch", "9"),
+        ("Ubuntu 22.04.5 LTS (Jammy Jellyfish)", "22.04"),
+        ("CentOS Linux release 7.9.2009 (Core)", "7"),
+        ("Linux Kernel 5.14.0-362.el9 on RHEL 9.3 (Plow)", "9"),
+        ("Mac OS X 10.15.7 (19H2)", "10.15"),
+        ("macOS 15.1 (24B83)", "15"),
+    ] {
+        assert_eq!(cycles(text).as_deref(), Some(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_term_that_is_unknown_or_contradicts_another_leaves_no_release() {
+    for text in [
+        "W2K77",
+        "Android API 16",
+        "Windows Pro 2009",
+        "Windows 1809",
+        "CentOS Stream release 8",
+        "Red Hat Enterprise Linux CoreOS 4.18",
+        "Debian 6.12.43-1 (2025-08-27) x86_64",
+        "Debian 6.12.43",
+        "Debian 13 (stretch)",
+        "Ubuntu Core 20",
+        "Windows Server 2016 or later (64-bit)",
+        "Windows Server 2016+",
+        "Windows 10 Mobile 1709",
+        "Windows 10 Enterprise LTSC 2021 (17763)",
+        "Windows Server 2022 6.1.7601",
+        "Microsoft Hyper-V Server 2012 R2",
+        "Linux 3.10.0-1160.el7.x86_64",
+        "MS-DOS 6.22",
+        "Windwos 7",
+    ] {
+        assert_eq!(cycles(text).as_deref(), Some(""), "{text}");
+    }
+}
+
+#[test]
 fn a_file_of_either_api_replaces_and_adds_releases() {
     let end = |name: &str, file: Value, text: &str| {
         let document = parse(file.to_string().as_bytes()).unwrap();

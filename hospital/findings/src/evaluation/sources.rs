@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use common::text::{counted_ungrouped, first_of};
 use common::time::{DAY_MS, date};
+use inventory::Field;
 
 use super::detection::Input;
 use super::rules::evidence::is_recent;
@@ -42,14 +43,46 @@ pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
             "Not known: the traffic of {devices} that no gateway has seen in 30 days."
         ));
     }
-    if let count @ 1.. = unknown_systems(input) {
-        let devices = counted_ungrouped(count, "device");
-        sentences.push(format!(
-            "Not known: whether the operating system of {devices} is supported; see \
-             `ward model list`."
-        ));
-    }
+    sentences.extend(of_unknown_systems(input));
     sentences
+}
+
+/// Names the devices whose support is not known, by the system that is declared for them.
+fn of_unknown_systems(input: &Input<'_>) -> Option<String> {
+    let rows = unknown_systems(input);
+    if rows.is_empty() {
+        return None;
+    }
+
+    let devices = counted_ungrouped(rows.len(), "device");
+    let unknown = format!("Not known: whether the operating system of {devices} is supported");
+    if !input.controls.has_device_documents {
+        return Some(format!("{unknown}; the declarations could not be read."));
+    }
+
+    let mut by_system = BTreeMap::<&str, Vec<&str>>::new();
+    for row in rows {
+        let system = row.own_or_of_model(Field::OperatingSystem);
+        by_system.entry(system).or_default().push(&row.id);
+    }
+
+    // Unclear systems come last, since their questions name the devices too.
+    let mut groups = Vec::from_iter(by_system);
+    groups.sort_by_cached_key(|(system, _)| input.catalog.systems().candidates(system).is_some());
+    let described = Vec::from_iter(groups.iter().map(|(system, ids)| {
+        let ids = first_of(ids, DEVICES_SHOWN);
+        if system.is_empty() {
+            format!("none declared ({ids})")
+        } else {
+            format!("{system:?} ({ids})")
+        }
+    }));
+
+    Some(format!(
+        "{unknown}: {}. Declare it with `ward model edit` or `ward device edit`, or add its dates \
+         with `ward advisory add`.",
+        first_of(&described, SYSTEMS_SHOWN)
+    ))
 }
 
 /// Sentences about the sources that have stopped.
@@ -132,3 +165,5 @@ fn latest_ms(input: &Input<'_>) -> BTreeMap<Source, u64> {
 }
 
 const GATEWAYS_SHOWN: usize = 5;
+const SYSTEMS_SHOWN: usize = 10;
+const DEVICES_SHOWN: usize = 3;

@@ -89,11 +89,12 @@ impl Phase {
     }
 }
 
-/// How many devices have no operating system, or one whose support is unknown or unclear.
-pub(super) fn unknown_systems(input: &Input<'_>) -> usize {
+/// The devices that have no operating system, or one whose support is unknown or unclear.
+pub(super) fn unknown_systems<'a>(input: &Input<'a>) -> Vec<&'a Row> {
     let all = Part::System.of_devices(input).into_iter();
     all.filter(|(_, support)| support.as_ref().is_none_or(|it| it.phase == Phase::Unclear))
-        .count()
+        .map(|(row, _)| row)
+        .collect()
 }
 
 fn of_system(input: &Input<'_>, typed: &str) -> Option<Support> {

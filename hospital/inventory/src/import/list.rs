@@ -92,6 +92,7 @@ impl<'a> DeviceList<'a> {
             .filter(|row| !row.note.is_empty() && row.outcome != Outcome::Skipped);
         let notes = &mut account.assumed.notes;
         notes.extend(self.notes_on_columns());
+        notes.extend(self.mapping.notes_on_support());
         notes.extend(self.notes_on_values());
         notes.extend(noted.map(|row| format!("line {}: {}", row.line, row.note)));
         notes.extend(notes_on_cells(plan));

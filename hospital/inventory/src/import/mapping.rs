@@ -112,6 +112,14 @@ impl Mapping {
     /// operating system.
     pub(super) fn of_sheet(sheet: &Sheet) -> Result<Self, Error> {
         let mut mapping = Self::propose(&sheet.header.cells)?;
+        if let Some(system) = mapping.column_of(Field::OperatingSystem) {
+            for (index, (_, target)) in mapping.columns.iter_mut().enumerate() {
+                if rivals::is_system_version(sheet, index, system) {
+                    *target = Target::Field(Field::OperatingSystem);
+                }
+            }
+        }
+
         mapping.propose_further(sheet);
         Ok(mapping)
     }
@@ -134,6 +142,27 @@ impl Mapping {
                 *target = Target::Field(Field::OperatingSystem);
             }
         }
+    }
+
+    /// Names the columns that may bear on the end of support, though their names do not settle it.
+    pub(super) fn notes_on_support(&self) -> Vec<String> {
+        let system = Target::Field(Field::OperatingSystem);
+        let end = Target::Field(Field::EndOfSupport);
+
+        let mut notes = Vec::new();
+        for (name, target) in &self.columns {
+            let is_among = |known: &str| names::rank(known, &normal(name)).is_some();
+            if is_among(names::SYSTEM_PART) && self.has(system) && *target != system {
+                notes.push(format!(
+                    "if {name} is that of the operating system, use --map '{name}={system}'"
+                ));
+            } else if is_among(names::END_OF_LIFE) && !self.has(end) {
+                notes.push(format!(
+                    "if {name} is the end of the maker's support, use --map '{name}={end}'"
+                ));
+            }
+        }
+        notes
     }
 
     pub(super) fn column_of(&self, field: Field) -> Option<usize> {

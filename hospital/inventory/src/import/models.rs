@@ -109,6 +109,10 @@ impl ModelPlan {
         if let Some(days) = &list.days {
             days.add_to(&mut account);
         }
+        account
+            .assumed
+            .notes
+            .extend(file.mapping.notes_on_support());
 
         Self { changed, account }
     }

@@ -105,5 +105,11 @@ pub(super) const SUBLOCATION: &str = "room room# raum raum# zimmer zimmer# bed b
 /// A further part of a contact.
 pub(super) const PHONE: &str = "contactphone phone phone# telephone telefon telefon# tel durchwahl";
 
+/// These may be about the operating system or about the device's software.
+pub(super) const SYSTEM_PART: &str = "version build build# osbuild edition sp servicepack";
+
+/// These may be the end of support, the end of sales, or the day of a planned replacement.
+pub(super) const END_OF_LIFE: &str = "eol eoldate endoflife endoflifedate";
+
 /// Columns that are usual, and no field.
 const OTHER: &str = "id name status site role description bezeichnung comments notes bemerkung";

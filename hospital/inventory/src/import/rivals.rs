@@ -37,6 +37,28 @@ pub(super) fn line_of_other_version(sheet: &Sheet, column: usize, read: usize) -
     differing.map(|row| row.line)
 }
 
+/// Whether a column called only `Version` has the updates of the Windows in column `system`.
+pub(super) fn is_system_version(sheet: &Sheet, column: usize, system: usize) -> bool {
+    let mut of_windows = sheet
+        .rows
+        .iter()
+        .filter(|row| normal(row.cell(system)).contains("win") && has_digit(row.cell(column)))
+        .peekable();
+
+    column > system
+        && normal(sheet.header.cell(column)) == "version"
+        && of_windows.peek().is_some()
+        && of_windows.all(|row| is_windows_update(row.cell(column)))
+}
+
+/// Such as `1809` or `22H2`.
+fn is_windows_update(text: &str) -> bool {
+    matches!(
+        text.as_bytes(),
+        [b'2', b'0'..=b'9', b'H' | b'h', b'1' | b'2']
+    ) || NUMBERED_UPDATES.split(' ').any(|update| update == text)
+}
+
 /// Whether lists use this name for a column of the field.
 pub(super) fn may_be(column: &str, field: Field) -> bool {
     let is_version = field == Field::SoftwareVersion;
@@ -49,6 +71,8 @@ fn is_order_number(text: &str) -> bool {
     let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
     digits >= 4 && letters < digits
 }
+
+const NUMBERED_UPDATES: &str = "1507 1511 1607 1703 1709 1803 1809 1903 1909 2004 2009";
 
 /// Beside a model, these mostly have the kind of device.
 const TYPES: &str = "type typ devicetype geraetetyp";

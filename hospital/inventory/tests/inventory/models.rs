@@ -125,6 +125,29 @@ fn every_column_that_names_the_model_is_read() {
 }
 
 #[test]
+fn an_update_of_windows_is_not_read_as_the_software_version() {
+    for (cell, system, version) in [
+        ("1809", "Win 10 1809", ""),
+        ("22H2", "Win 10 22H2", ""),
+        ("3.2", "Win 10", "3.2"),
+    ] {
+        let file = device_list(&format!("Asset;OS;Version\nA1;Win 10;{cell}"), &[]);
+        let list = file.list().unwrap();
+        assert_eq!(list.records[0].fields.get(OperatingSystem), system);
+        assert_eq!(list.records[0].fields.get(SoftwareVersion), version);
+    }
+}
+
+#[test]
+fn columns_that_may_bear_on_support_get_a_hint() {
+    let list = "Make;Model;OS;Build;EOL Date\nAcme;V5;Win 10;17763;2027-01-01";
+    let account = declare(&mut Site::new(), list, None);
+    for hint in ["'Build=operating_system'", "'EOL Date=end_of_support'"] {
+        assert!(account.contains(hint), "{account}");
+    }
+}
+
+#[test]
 fn a_person_chooses_between_versions_that_differ() {
     let differing = "Asset;Software Rev;Firmware\nA1;2.4;7.1";
     let error = device_list(differing, &[]).list().unwrap_err();

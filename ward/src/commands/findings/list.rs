@@ -222,8 +222,14 @@ fn state_text(finding: &Finding) -> String {
 
 fn why(finding: &Finding) -> String {
     let why = shortened(&finding.why, WHY_CHARS_MAX);
+    // After an end of support, "since" would read as a second end.
+    let is_of_support = matches!(
+        &*finding.rule,
+        "end-of-support" | "support-ending" | "unclear-system"
+    );
     match finding.advisory {
         Some(_) => why,
+        None if is_of_support => format!("{why}; found {}", day(finding.since_ms)),
         None => format!("{why}, since {}", day(finding.since_ms)),
     }
 }

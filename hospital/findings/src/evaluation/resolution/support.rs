@@ -72,6 +72,18 @@ mod tests {
     }
 
     #[test]
+    fn devices_of_unknown_support_are_named_with_their_system() {
+        for (system, expected) in [
+            ("", "none declared (ct-1)"),
+            ("VxWorks", "\"VxWorks\" (ct-1)"),
+        ] {
+            let site = site_with(OperatingSystem, system);
+            let notes = site.register.totals.missing_sources.join(" ");
+            assert!(notes.contains(expected), "{notes}");
+        }
+    }
+
+    #[test]
     fn a_notice_becomes_a_finding_after_the_last_day() {
         let mut site = site_with(EndOfSupport, "2024-10-04");
         site.elapsed_ms = DAY_MS;

@@ -40,5 +40,5 @@ const ENDED: &str = "Ask the device's maker for an upgrade, or plan its replacem
     the contract ends.";
 const ENDING: &str = "Ask the device's maker for an upgrade, or budget for its replacement.";
 const UNCLEAR: &str = "Find edition and release in the MDS2 form, or ask the maker. Declare them \
-    for the model or the device, as in 'Windows 10 IoT Enterprise LTSC 2019'. If the release is \
-    newer than Ward, add its file of endoflife.date with `ward advisory add`.";
+    for the model or the device, as in 'Windows 10 IoT Enterprise LTSC 2019', without remarks. If \
+    Ward lacks the system or release, add its file of endoflife.date with `ward advisory add`.";
