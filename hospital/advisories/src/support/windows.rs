@@ -31,7 +31,7 @@ pub(super) fn is_implied(typed: &[String]) -> bool {
             .is_some_and(|term| is_number(term) || is_among("standard compact", term))
 }
 
-/// Empty if a term is not understood.
+/// Empty if a term is not understood and could change the result.
 pub(super) fn candidates<'a>(
     typed: Vec<String>,
     all: impl Iterator<Item = &'a Release>,
@@ -70,7 +70,11 @@ pub(super) fn candidates<'a>(
         .iter()
         .filter(|term| !(has_updates && is_update(term)))
     {
-        left.require(|name| name.explains(term));
+        if typed.may_be_remark(term) {
+            left.prefer(|name| name.explains(term));
+        } else {
+            left.require(|name| name.explains(term));
+        }
     }
     left.0.into_iter().map(|(_, release)| release).collect()
 }
@@ -88,6 +92,14 @@ impl Name {
             .any(|(mark, editions)| self.has(mark) && is_among(editions, term));
 
         is_own || is_edition || is_neutral(term)
+    }
+
+    /// As in `Windows XP (vendor image)`: no word makes a supported product of such a version.
+    fn may_be_remark(&self, term: &str) -> bool {
+        self.version()
+            .is_some_and(|it| is_among(ENDED_VERSIONS, it))
+            && term.chars().all(char::is_alphabetic)
+            && !is_among(DOUBTS, term)
     }
 
     /// Such as `xp`, `10` or `2012`.
@@ -192,6 +204,12 @@ fn is_update(term: &str) -> bool {
             .chars()
             .all(|letter| letter.is_ascii_digit() || letter == 'h')
 }
+
+/// Versions of which every edition has ended.
+const ENDED_VERSIONS: &str = "95 98 me nt 2000 xp 2003 vista 2008 7 8 8.1 2012";
+
+/// With these, the device may have another version than the one that is named.
+const DOUBTS: &str = "or later newer higher above min minimum not was formerly upgraded oder ab ou";
 
 /// A term of a release's name, and the further terms that people write for such a release.
 const EDITIONS: &[(&str, &str)] = &[

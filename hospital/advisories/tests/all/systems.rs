@@ -87,6 +87,15 @@ fn short_names_builds_and_code_names_are_read() {
 }
 
 #[test]
+fn a_remark_does_not_hide_a_windows_that_has_ended_in_every_edition() {
+    for system in ["Windows XP", "Win7 Emb.", "Windows Server 2003 R2"] {
+        let plain = cycles(system).unwrap();
+        assert!(!plain.is_empty(), "{system}");
+        assert_eq!(cycles(&format!("{system} (vendor image)")), Some(plain));
+    }
+}
+
+#[test]
 fn a_term_that_is_unknown_or_contradicts_another_leaves_no_release() {
     for text in [
         "W2K77",
@@ -108,6 +117,7 @@ fn a_term_that_is_unknown_or_contradicts_another_leaves_no_release() {
         "Linux 3.10.0-1160.el7.x86_64",
         "MS-DOS 6.22",
         "Windwos 7",
+        "Windows 7 or later",
     ] {
         assert_eq!(cycles(text).as_deref(), Some(""), "{text}");
     }
