@@ -161,8 +161,9 @@ const _: () = assert!(HANDSHAKE_TIMEOUT.as_secs() <= REQUEST_DEADLINE.as_secs())
 
 /// How long a member may take to answer a request about keys; it may write to its disk for it.
 pub(crate) const KEY_PEER_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a member may take to try its seals, which may be in a slow token.
-pub(crate) const SEAL_TRIAL_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a member may take to try its seals, which may be in a slow token. The leader waits
+/// this long for a silent member, so it is less than a client waits for one attempt.
+pub(crate) const SEAL_TRIAL_TIMEOUT: Duration = Duration::from_millis(2_700);
 /// How long a request waits for a PKCS#11 token: less than a client waits for one attempt.
 pub(crate) const TOKEN_TIMEOUT_IN_REQUEST: Duration = Duration::from_millis(2_500);
 
@@ -179,3 +180,14 @@ pub(crate) const SERVICES_MAX: usize = 1_000;
 pub(crate) const ROUTE_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Addresses and networks in a gateway's report of its bounds; further ones are left out.
 pub(crate) const REPORTED_BOUNDS_MAX: usize = 256;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trial_of_seals_outlasts_a_slow_token_and_ends_before_the_client_gives_up() {
+        assert!(TOKEN_TIMEOUT_IN_REQUEST < SEAL_TRIAL_TIMEOUT);
+        assert!(SEAL_TRIAL_TIMEOUT < kms_client::limits::ATTEMPT_MAX);
+    }
+}
