@@ -27,7 +27,7 @@ use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
 use crate::api::secret_locks::SecretLocks;
-use crate::api::write_tasks::WriteTasks;
+use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, Pending, PendingContainments};
 use crate::crypto::CryptoEngine;
@@ -85,6 +85,7 @@ pub(crate) struct NodeContext {
     /// Executes what handlers forward to the leader, where this node leads.
     pub(crate) execute_forwarded: Execute,
     pub(crate) writes: WriteTasks,
+    pub(crate) security_reviews: SerialWork,
     /// Which containments this node waits for, and since when.
     pub(crate) waits: PendingContainments,
     pub(crate) leases: Leases,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use common::reason::Reason;
 use futures::future::BoxFuture;
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
 
 use crate::api::error::ApiError;
 use crate::limits::WRITES_IN_FLIGHT_MAX;
@@ -77,11 +77,31 @@ pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send 
     }
 }
 
+/// Runs blocking work for one caller at a time. Such work outlasts a caller that gives up, so
+/// retries would otherwise pile up until none ends in time.
+#[derive(Default)]
+pub(crate) struct SerialWork(Arc<Mutex<()>>);
+
+impl SerialWork {
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        let guard = Arc::clone(&self.0).lock_owned().await;
+        blocking(move || {
+            let _guard = guard;
+            work()
+        })
+        .await
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
     use std::time::Duration;
 
+    use futures::FutureExt;
     use tokio::sync::oneshot;
 
     use super::*;
@@ -103,6 +123,22 @@ mod tests {
         apply.send(()).unwrap();
         writes.finished().await;
         assert!(recorded.load(Ordering::SeqCst));
+    }
+
+    #[tokio::test]
+    async fn a_retry_starts_no_work_beside_that_of_a_caller_that_gave_up() {
+        let serial = SerialWork::default();
+        let (finish, finished) = oneshot::channel::<()>();
+        let first = serial.run(move || finished.blocking_recv());
+        assert!(first.now_or_never().is_none());
+
+        let (start, started) = oneshot::channel();
+        let retry = serial.run(move || start.send(()));
+        assert!(retry.now_or_never().is_none());
+        assert!(started.await.is_err());
+
+        finish.send(()).unwrap();
+        assert_eq!(serial.run(|| 7).await, 7);
     }
 
     #[tokio::test]

@@ -20,7 +20,7 @@ use crate::api::refused_calls::RefusedCalls;
 use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::retention::NodeRetention;
 use crate::api::secret_locks::SecretLocks;
-use crate::api::write_tasks::WriteTasks;
+use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditConfig, BoundKey, LogName};
 use crate::backup::KnownTarget;
 use crate::backup::TargetSettings;
@@ -109,6 +109,7 @@ pub(super) async fn assemble(
         peers: NodeClients::new(connector),
         execute_forwarded: crate::api::execute_forwarded::execute,
         writes: WriteTasks::new(),
+        security_reviews: SerialWork::default(),
         waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
         checks: NodeChecks::new(layout.root()),

@@ -11,7 +11,6 @@ use ward_proto::v1::{DataFolder, NodeStatus, SecurityReview, SecurityWarning};
 use crate::api::chains;
 use crate::api::context::NodeContext;
 use crate::api::request::RequestContext;
-use crate::api::write_tasks::blocking;
 use crate::lockout::review::{self, warning};
 use crate::lockout::{Access, access_records};
 use crate::policy::hardening::{PROBES, Verdict};
@@ -25,7 +24,8 @@ pub(super) async fn review(call: &RequestContext, nodes: &[NodeStatus]) -> Secur
     let with_names = call.authorize_on_cluster(Action::ReadIdentities).is_ok();
 
     let shared = Arc::clone(&call.node);
-    let mut review = blocking(move || review_people(&shared, now_ms, with_names)).await;
+    let work = move || review_people(&shared, now_ms, with_names);
+    let mut review = node.security_reviews.run(work).await;
 
     let warnings = &mut review.warnings;
     warnings.extend(data_folders(nodes));

@@ -21,7 +21,7 @@ use crate::scenario::sequences::access_action::Event;
 use crate::scenario::sequences::step::Step;
 
 impl World {
-    /// Waits until the node answers somebody. The error is the end of the log.
+    /// Waits until the node answers somebody. The error has the end of the log, and the answers.
     pub(crate) fn wait_until_started(&mut self, model: &Model) -> Result<(), String> {
         let name = if model.is_up { "up" } else { "node" };
         let needs_ready_file = model.is_up && model.must_serve();
@@ -42,8 +42,12 @@ impl World {
         }
 
         let log = self.read(&format!("{name}.log"));
+        let answers: Vec<_> = model
+            .people()
+            .map(|key| self.run(&key.folder, "cluster status").last_line())
+            .collect();
         Err(format!(
-            "{name} ({})",
+            "{name} ({}); the status ends with {answers:?}",
             log.lines().last().unwrap_or_default()
         ))
     }
