@@ -216,12 +216,13 @@ impl Output for Summary {
             let affected = totals.affected_devices;
             let questions = totals.question_devices;
             lines[0] += &format!(
-                ": {} of your devices {} concerned, {} more {} your answer (in all feeds)",
+                ": {} of your devices {} concerned, {} more {} your answer",
                 grouped(affected),
                 if affected == 1 { "is" } else { "are" },
                 grouped(questions),
                 if questions == 1 { "needs" } else { "need" },
             );
+            lines[0] += crate::screen::choose(" (in all feeds)", "");
         }
         if let Some(summary) = &self.indicator_summary {
             if has_only_indicators {

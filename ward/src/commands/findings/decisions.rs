@@ -93,26 +93,29 @@ impl Output for DecisionList {
         if self.0.is_empty() {
             return "No decisions.\n".to_owned();
         }
-        let mut table = Table::new(&[
-            "DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON", "STATE",
-        ]);
+        let mut table = Table::new(&["DAY", "BY", "DECISION", "FINDING", "FOR", "OWNER", "REASON"]);
         for Listed { named, state } in &self.0 {
             let stored = &named.stored;
             let it = &stored.value;
             let outcome = stored.value.outcome.as_str();
             let targets: Vec<_> = it.targets.iter().map(target).collect();
+
+            let mut decision = match it.until_ms() {
+                0 => outcome.replace('_', " "),
+                until_ms => format!("{outcome} until {}", day(until_ms)),
+            };
+            if *state == Some("lapsed") {
+                decision += crate::screen::choose(" (lapsed)", "");
+            }
+
             table.row([
                 day(stored.written_ms),
                 stored.author.clone(),
-                match it.until_ms() {
-                    0 => outcome.replace('_', " "),
-                    until_ms => format!("{outcome} until {}", day(until_ms)),
-                },
+                decision,
                 it.title.clone(),
                 shortened(&targets.join("; "), 60),
                 it.owner.clone(),
                 it.reason.clone(),
-                state.unwrap_or_default().replace('_', " "),
             ]);
         }
         table.text() + &count_line(self.0.len(), self.0.len(), "decision")

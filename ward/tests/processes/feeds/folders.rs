@@ -29,7 +29,7 @@ fn a_folder_is_followed_and_no_change_of_it_loses_an_advisory() {
     }
     let output = run(&stack, &format!("advisory add {}", folder.display()));
     let first = "2 advisories read, 0 refused: 1 of your devices is concerned, 1 more needs your \
-                 answer (in all feeds)\n";
+                 answer\n";
     let files = "7 files: 2 taken, 5 skipped, 0 refused";
     assert_prints(
         output,
