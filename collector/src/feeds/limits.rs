@@ -29,7 +29,7 @@ pub const BATCH_BYTES: usize = 8 << 20;
 
 /// A file is read once it is unchanged between two scans.
 pub(crate) const SCAN_INTERVAL: Duration = Duration::from_millis(1_500);
-/// A scan that takes longer, as on a file server that is away, is reported.
+/// A scan that finds no further file for so long, as when a file server is away, is reported.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(120);
 /// A scan reads files for so long, and leaves the rest to the next.
 pub(crate) const SCAN_READING_MAX: Duration = Duration::from_secs(30);

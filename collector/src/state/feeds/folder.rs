@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use advisories::Document;
@@ -27,10 +27,14 @@ pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infall
     loop {
         let own = Arc::clone(&feed);
         let former = Arc::clone(&scanned);
-        let mut scanning = Box::pin(collector.blocking(move |it| scan(it, &own, &former)));
-        let outcome = match timeout(SCAN_TIMEOUT, &mut scanning).await {
-            Ok(outcome) => outcome,
-            Err(_) => {
+        let has_progressed = Arc::new(AtomicBool::new(false));
+        let shared = Arc::clone(&has_progressed);
+        let mut scanning = Box::pin(collector.blocking(move |it| scan(it, &own, &former, &shared)));
+
+        let take_progress = || has_progressed.swap(false, Ordering::Relaxed);
+        let outcome = match unless_stalled(&mut scanning, SCAN_TIMEOUT, take_progress).await {
+            Some(outcome) => outcome,
+            None => {
                 let problem = format!("{} does not answer; check its file server", feed.origin);
                 report(&collector, &feed, problem).await;
                 // A blocked system call cannot be ended, and another scan would block too.
@@ -42,6 +46,20 @@ pub(super) async fn follow(collector: Arc<Collector>, feed: Arc<Feed>) -> Infall
             Err(error) => report(&collector, &feed, error.to_string()).await,
         }
         pause(&collector, &scanned).await;
+    }
+}
+
+/// Returns `None` after a whole period without progress. A large folder may take many periods.
+async fn unless_stalled<F: Future + Unpin>(
+    mut work: F,
+    period: Duration,
+    mut take_progress: impl FnMut() -> bool,
+) -> Option<F::Output> {
+    loop {
+        let outcome = timeout(period, &mut work).await.ok();
+        if outcome.is_some() || !take_progress() {
+            return outcome;
+        }
     }
 }
 
@@ -57,7 +75,12 @@ async fn pause(collector: &Collector, scanned: &Scan) {
 }
 
 /// Reads the files that have changed before the last scan and not since.
-fn scan(collector: &Collector, feed: &Feed, former: &Scan) -> Result<Scan, Error> {
+fn scan(
+    collector: &Collector,
+    feed: &Feed,
+    former: &Scan,
+    has_progressed: &AtomicBool,
+) -> Result<Scan, Error> {
     let failed = |problem: String| Error::new(Reason::Storage, problem);
     let origin = &feed.origin;
     collector.bounds.permit_folder(Path::new(origin))?;
@@ -81,6 +104,7 @@ fn scan(collector: &Collector, feed: &Feed, former: &Scan) -> Result<Scan, Error
             reading += began.elapsed();
         }
         scanned.insert(&file, state);
+        has_progressed.store(true, Ordering::Relaxed);
     };
     FolderFile::walk(Path::new(origin), |_, _| {}, visit)
         .map_err(|error| failed(format!("{origin} cannot be read ({error})")))?;
@@ -188,4 +212,22 @@ async fn report(collector: &Arc<Collector>, feed: &Arc<Feed>, problem: String) {
     });
     // The writer reports a store that fails.
     drop(stored.await);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_slow_scan_is_awaited_until_it_stops_to_progress() {
+        let period = Duration::from_millis(1);
+        let mut periods = 0;
+        let outcome = unless_stalled(std::future::pending::<()>(), period, || {
+            periods += 1;
+            periods < 4
+        });
+
+        assert_eq!(outcome.await, None);
+        assert_eq!(periods, 4);
+    }
 }
