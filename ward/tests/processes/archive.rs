@@ -189,6 +189,16 @@ fn holds_no_canary(stack: &Stack) {
     }
 }
 
+/// The devices of `archive stats`, each with its number of objects.
+fn counted(stats: &Value) -> Vec<(String, u64)> {
+    let count = |row: &Value| {
+        let device = row["device"].as_str().unwrap().to_owned();
+        (device, row["objects"].as_u64().unwrap())
+    };
+    let devices = stats["devices"].as_array().unwrap();
+    devices.iter().map(count).collect()
+}
+
 #[test]
 #[ignore = "ci: real processes"]
 fn what_is_archived_is_counted_held_and_exported_by_device() {
@@ -201,19 +211,6 @@ fn what_is_archived_is_counted_held_and_exported_by_device() {
     send_messages(first, &[message(1), message(2)]);
     send_messages(second, &[message(3)]);
     wait_for("all objects", || (listed(&stack).len() == 6).then_some(()));
-    let counted = |stats: &Value| -> Vec<(String, u64)> {
-        let devices = stats["devices"].as_array().unwrap().iter();
-        let device = |row: &Value| {
-            (
-                row["device"].as_str().unwrap().to_owned(),
-                row["objects"].as_u64(),
-            )
-        };
-        devices
-            .map(device)
-            .map(|(name, objects)| (name, objects.unwrap()))
-            .collect()
-    };
     let both = [("mon-1".to_owned(), 4), ("mon-2".to_owned(), 2)];
     assert_eq!(counted(&stack.json(&["archive", "stats"])), both);
 

@@ -248,7 +248,12 @@ fn is_misspelt(one: &str, other: &str) -> bool {
     (one.len().max(other.len()) >= 6 || is_plural)
         && one.len().abs_diff(other.len()) <= 1
         && one.as_bytes().get(..3) == other.as_bytes().get(..3)
-        && strsim::osa_distance(one, other) == 1
+        && differ_by_one_edit(one, other)
+}
+
+/// Whether one letter is added, left out, replaced, or swapped with its neighbour.
+pub(crate) fn differ_by_one_edit(one: &str, other: &str) -> bool {
+    strsim::osa_distance(one, other) == 1
 }
 
 /// How many terms of each have the same characters with other gaps: `S7-1200` and `S71200`.

@@ -14,6 +14,7 @@ mod terms;
 mod vendor;
 mod vocabulary;
 
+pub(crate) use align::differ_by_one_edit;
 pub(crate) use code::order_number_forms;
 pub(crate) use compare::{Fit, Level, compare};
 pub(crate) use difference::Difference;

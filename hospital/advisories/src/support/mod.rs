@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 pub use self::release::{Release, SupportEnd};
 use self::terms::{is_among, is_number, terms};
+use crate::name::differ_by_one_edit;
 
 /// A file of endoflife.date.
 #[derive(Debug, Clone, Default)]
@@ -140,7 +141,7 @@ impl Systems {
     /// Whether a term is a product's name with a typing error, or belongs to a related system.
     fn suggests_product(&self, term: &str) -> bool {
         let is_similar = |product: &String| {
-            product.len() >= MISTYPED_BYTES_MIN && strsim::damerau_levenshtein(product, term) == 1
+            product.len() >= MISTYPED_BYTES_MIN && differ_by_one_edit(product, term)
         };
         is_among(RELATED_SYSTEMS, term) || self.by_product.keys().any(is_similar)
     }

@@ -156,7 +156,7 @@ impl Mapping {
                 notes.push(format!(
                     "if {name} is that of the operating system, use --map '{name}={system}'"
                 ));
-            } else if is_among(names::END_OF_LIFE) && !self.has(end) {
+            } else if is_among(names::EOL_DATE) && !self.has(end) {
                 notes.push(format!(
                     "if {name} is the end of the maker's support, use --map '{name}={end}'"
                 ));

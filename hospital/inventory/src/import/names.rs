@@ -109,7 +109,7 @@ pub(super) const PHONE: &str = "contactphone phone phone# telephone telefon tele
 pub(super) const SYSTEM_PART: &str = "version build build# osbuild edition sp servicepack";
 
 /// These may be the end of support, the end of sales, or the day of a planned replacement.
-pub(super) const END_OF_LIFE: &str = "eol eoldate endoflife endoflifedate";
+pub(super) const EOL_DATE: &str = "eol eoldate endoflife endoflifedate";
 
 /// Columns that are usual, and no field.
 const OTHER: &str = "id name status site role description bezeichnung comments notes bemerkung";
