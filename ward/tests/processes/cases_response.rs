@@ -161,9 +161,10 @@ fn lapses_outlast_a_new_order(site: &Site, case: &str) {
         &format!("case report {case} --out {}", file.display()),
     );
     let html = std::fs::read_to_string(file).unwrap();
-    for part in lapses
-        .into_iter()
-        .chain(["It had ", "life-support", "pump-2: no image was checked"])
+    for part in
+        lapses
+            .into_iter()
+            .chain(["It had ", "life-support", "pump-2: no image was checked"])
     {
         assert!(html.contains(part), "{part}: {html}");
     }
