@@ -140,7 +140,8 @@ fn run_cause(setup: &mut Setup, cause: Cause) -> Vec<Row> {
         // Most outages show only when a request is made.
         devices[0].is_served();
         let now = setup.site.metric(gateway, figure)?;
-        (now.to_bits() != before.to_bits()).then_some(())
+        // A metric that appears with the value 0 has not changed.
+        ((now - before).abs() >= 1.0).then_some(())
     });
     let probes = devices.iter_mut().map(|device| {
         let (live, new, _) = expected(cause, &device.id);
