@@ -56,10 +56,18 @@ impl ReplayBuffer {
         }
     }
 
+    /// Makes room for all blocks of one read. Growing block by block would copy and wipe the first
+    /// ones again and again.
+    pub(super) fn reserve(&mut self, bytes: usize) {
+        if self.is_buffering() {
+            self.unacknowledged.reserve(bytes);
+        }
+    }
+
     /// These bytes are sent next.
     pub(super) fn push(&mut self, bytes: &[u8]) {
         self.sent += bytes.len() as u64;
-        if self.bytes_max > 0 && !self.is_disabled {
+        if self.is_buffering() {
             self.unacknowledged.extend(bytes);
         }
     }
@@ -119,6 +127,10 @@ impl ReplayBuffer {
         let (front, back) = self.unacknowledged.as_slices();
         let pieces = front.chunks(DATA_BYTES_MAX);
         pieces.chain(back.chunks(DATA_BYTES_MAX))
+    }
+
+    fn is_buffering(&self) -> bool {
+        self.bytes_max > 0 && !self.is_disabled
     }
 
     fn forget(&mut self) {

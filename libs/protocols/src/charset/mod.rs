@@ -125,7 +125,22 @@ impl Scheme {
     /// Splits a text at each `separator` that is no part of a letter.
     pub(crate) fn split(self, text: &[u8], separator: Option<u8>) -> impl Iterator<Item = &[u8]> {
         let mut is_ascii = self.ascii_test(text);
-        text.split(move |byte| is_ascii(*byte) && Some(*byte) == separator)
+        let mut rest = Some(text);
+
+        std::iter::from_fn(move || {
+            let text = rest?;
+            let mut bytes = text.iter().copied();
+            // Each header is split several times on its way, and nearly all are of single bytes.
+            // Their loop needs no test for a letter.
+            let end = if self == Self::Bytes {
+                bytes.position(|byte| Some(byte) == separator)
+            } else {
+                bytes.position(|byte| is_ascii(byte) && Some(byte) == separator)
+            };
+
+            rest = end.map(|end| &text[end + 1..]);
+            Some(&text[..end.unwrap_or(text.len())])
+        })
     }
 
     /// Whether a byte stands for itself; to be called with each byte of `text` in turn.
