@@ -246,7 +246,7 @@ async fn write(
     // A conflict in apply may be with a rotation; deciding again compares the revision anew.
     let made = execute(call, intent, OnConflict::Retry, record, |_barrier| {
         let facts = RequestAttributes::DocumentChange {
-            kind: parse_kind(&key.kind)?.policy_name(),
+            kind: &key.kind,
             change,
             one_machine: call.node.one_machine,
         };

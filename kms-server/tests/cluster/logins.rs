@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use common::document::DocumentKind;
 use common::error_detail::ErrorDetail;
 use common::reason::Reason;
 use kms_client::Client;
@@ -230,6 +231,15 @@ async fn each_key_has_its_own_rights_and_a_dropped_group_ends_them() {
     assert_eq!(invite(&tool).await, None);
     assert_eq!(invite(&console).await, Some(Reason::Denied));
     console.list_identities().await.unwrap();
+
+    // A console stores which addresses its order spares, but changes no segment.
+    let write = |kind| console.put_document(kind, "mon-1", b"{}", 0);
+    assert_eq!(reason(write(DocumentKind::Order).await), None);
+    assert_eq!(
+        reason(write(DocumentKind::Segment).await),
+        Some(Reason::Denied)
+    );
+
     let only_logins = r#"@id("x") forbid (
         principal is Ward::Operator, action == Ward::Action::"PutPolicy", resource
     ) unless { principal has login };"#;

@@ -8,6 +8,7 @@ use cedar_policy::{
     Context, Entities, Entity, EntityId, EntityTypeName, EntityUid,
     RestrictedExpression as Expression,
 };
+use common::document::DocumentKind;
 use common::time::rfc3339;
 
 use super::request::{
@@ -152,7 +153,7 @@ fn context(
             change,
             one_machine,
         } => vec![
-            text("kind", kind),
+            text("kind", name_in_policies(kind)),
             text("change", change),
             ("one_machine".to_owned(), Expression::new_bool(*one_machine)),
         ],
@@ -199,6 +200,14 @@ fn context(
     }
     pairs.extend(special_cases(request));
     Context::from_pairs(pairs).map_err(|_| DenialReason::Evaluation)
+}
+
+/// Policies know some kinds of document under the name of another.
+fn name_in_policies(kind: &str) -> &str {
+    match kind.parse::<DocumentKind>() {
+        Ok(known) => known.policy_name(),
+        Err(_) => kind,
+    }
 }
 
 /// The attributes that say whether a request is a special case of its action.

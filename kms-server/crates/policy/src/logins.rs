@@ -61,9 +61,12 @@ const CONSOLE_ACTIONS: &[Action] = &[
 ];
 
 /// The kinds of documents that a console may write: none that a gateway, a router or a client of
-/// the collector follows without a second operator.
+/// the collector follows without a second operator. The exception is `order`: without it, a
+/// containment order could not spare an address of life support.
 const CONSOLE_DOCUMENTS: &[&str] = &[
+    "order",
     "class",
+    "model",
     "device",
     "absence",
     "mapping",

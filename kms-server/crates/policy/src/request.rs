@@ -151,6 +151,7 @@ pub enum RequestAttributes<'a> {
     },
     /// A write or deletion of a document.
     DocumentChange {
+        /// The kind's own name, such as `order`, which policies see as `segment`.
         kind: &'a str,
         /// `create`, `replace` or `delete`.
         change: &'a str,

@@ -92,6 +92,7 @@ fn firmware_takes_two_operators_except_to_delete_and_on_one_machine() {
             ("firmware", "create", false, false),
             ("firmware", "replace", false, false),
             ("segment", "replace", false, true),
+            ("order", "replace", false, true),
             ("port", "replace", false, true),
         ] {
             let request = Request {
