@@ -85,7 +85,7 @@ bench:
     target/release/bench_gateway --ward target/dist/ward --plot docs/images/requests.svg
     target/release/bench_gateway --ward target/dist/ward --observe
     target/release/bench_gateway --ward target/dist/ward --udp --seconds 10
-    # With `--release`, which has no LTO at all, the clients' code takes more CPU than the nodes'.
+    # The clients share the cores with the nodes, so they are optimised as much.
     cargo run --profile dist -p bench --features programs --bin bench_kms -- --ward target/dist/ward
 
 # Ward beside stunnel, haproxy, nginx and no encryption, under the same load. Peers from Debian:
