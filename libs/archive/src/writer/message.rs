@@ -14,7 +14,6 @@ use protocols::framer::Completeness;
 use protocols::labels::MessageLabels;
 
 use super::data_keys::{Lease, ObjectKey};
-use super::metrics;
 use super::object::ObjectWriter;
 use super::origin::Origin;
 use super::segment::SegmentWriter;
@@ -127,7 +126,7 @@ impl MessageWriter {
             State::Buffered(buffer) => buffer.end(&self.origin, labels, last, &trailer, writer),
             State::Object(object) => object.end(last, &trailer, writer),
         }
-        metrics::object(plaintext_bytes);
+        writer.count_object(plaintext_bytes);
     }
 }
 

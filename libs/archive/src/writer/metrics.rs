@@ -6,9 +6,25 @@ use envelope::segment::GapCause;
 use metrics::{counter, gauge, histogram};
 use protocols::framer::Anomalies;
 
-pub(super) fn object(bytes: u64) {
-    counter!("ward_archive_objects_total").increment(1);
-    counter!("ward_archive_object_bytes_total").increment(bytes);
+/// Objects that the metrics do not count yet. They are published once for each commit, because
+/// each update has to look its counter up by name.
+#[derive(Default)]
+pub(super) struct ObjectCounts {
+    objects: u64,
+    payload_bytes: u64,
+}
+
+impl ObjectCounts {
+    pub(super) fn add(&mut self, payload_bytes: u64) {
+        self.objects += 1;
+        self.payload_bytes += payload_bytes;
+    }
+
+    pub(super) fn publish(&mut self) {
+        let counts = std::mem::take(self);
+        counter!("ward_archive_objects_total").increment(counts.objects);
+        counter!("ward_archive_object_bytes_total").increment(counts.payload_bytes);
+    }
 }
 
 /// The cause of a gap, as metrics and logs name it.

@@ -64,6 +64,7 @@ pub(super) struct SegmentWriter {
     truncation: Option<PendingTruncation>,
     /// Whether the segment is to end with the next commit, whatever its size.
     ending: bool,
+    object_counts: metrics::ObjectCounts,
 }
 
 impl SegmentWriter {
@@ -91,6 +92,7 @@ impl SegmentWriter {
             marked: false,
             truncation: None,
             ending: false,
+            object_counts: metrics::ObjectCounts::default(),
         }
     }
 
@@ -102,6 +104,10 @@ impl SegmentWriter {
     pub(super) fn set_format(&mut self, format: SegmentFormat) {
         self.format = format;
         self.end_segment();
+    }
+
+    pub(super) fn count_object(&mut self, payload_bytes: u64) {
+        self.object_counts.add(payload_bytes);
     }
 
     pub(super) fn takes_records(&self) -> bool {
@@ -295,6 +301,8 @@ impl SegmentWriter {
         until_ms: u64,
         open_flows: impl FnOnce() -> OpenFlows,
     ) -> io::Result<()> {
+        self.object_counts.publish();
+
         let begun = sys::clock::monotonic();
         if !self.marked {
             self.pending
