@@ -126,16 +126,19 @@ scenario name *args:
     cargo build --release -p ward
     target/release/scenario {{ name }} {{ args }}
 
-# A .deb and an .rpm for hosts (needs cargo-deb, cargo-generate-rpm, cargo-about; and llvm-tools,
-# unless --no-pgo is given).
+# A folder with signed packages, their repositories and the playbook (docs/start/release.md).
+release *args:
+    deploy/package/release {{ args }}
+
+# An unsigned .deb and .rpm in target/packages; faster with --no-pgo.
 package *args:
     deploy/package/build {{ args }}
 
-# The same for arm64, on Debian 12 for x86-64 (docs/start/install.md says what to install).
+# The same for arm64, on Debian 12 for x86-64 (docs/start/release.md says what to install).
 package-arm64:
     deploy/package/build --arm64
 
 # Enrols that package's program as an edge under qemu-user, and sends through it to an x86-64 core.
 try-arm64:
     cargo build --release -p ward
-    deploy/package/try-arm64 target/release/ward target/aarch64-unknown-linux-gnu/debian/ward_*.deb
+    deploy/package/try-arm64 target/release/ward "$(ls -t target/packages/*_arm64.deb | head -1)"
