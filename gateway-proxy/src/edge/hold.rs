@@ -96,7 +96,7 @@ impl<'a> Hold<'a> {
         opened: &Result<FlowResult, RejectReason>,
         local: &mut LocalConnection,
     ) {
-        if temporary(opened).is_none() {
+        if !loses_held_data(opened) {
             self.left = None;
         }
         // The core had some of it, and neither side could buffer all: it is too long.
@@ -124,6 +124,25 @@ impl Drop for Hold<'_> {
                 gateway accepted it in time, and the device had closed the connection without \
                 waiting for an answer");
         }
+    }
+}
+
+/// Whether held data is certainly lost when this is the result of the flow's last attempt.
+fn loses_held_data(last_attempt: &Result<FlowResult, RejectReason>) -> bool {
+    let Ok(result) = last_attempt else {
+        return true;
+    };
+
+    match result.ending {
+        // A core that rejects a flow discards the bytes that followed the OPEN.
+        FlowEnd::Rejected { .. } => true,
+        FlowEnd::LocalLost(_)
+        | FlowEnd::Aborted(_)
+        | FlowEnd::TunnelLost(_)
+        | FlowEnd::NoAnswer
+        | FlowEnd::Revoked(_) => result.sent == 0,
+        // A message that the route's rules refuse is reported as such.
+        FlowEnd::Finished | FlowEnd::Refused(_) => false,
     }
 }
 
@@ -159,5 +178,45 @@ async fn left(local: &mut LocalConnection) -> Option<u64> {
             return None;
         }
         sleep(HOLD_CHECK_TIMEOUT / 10).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admission::DenyReason;
+    use crate::tunnel::frame::FlowNumber;
+
+    fn is_lost(ending: FlowEnd, sent: u64) -> bool {
+        loses_held_data(&Ok(FlowResult {
+            sent,
+            ..FlowResult::not_opened(FlowNumber::CONNECTION, ending)
+        }))
+    }
+
+    // Mutation: every result but a temporary refusal counts as a delivery.
+    #[test]
+    fn held_data_is_lost_after_a_permanent_refusal_too() {
+        for reason in RejectReason::ALL {
+            let rejected = || FlowEnd::Rejected {
+                reason: reason.as_str().to_owned(),
+                retryable: reason.is_retryable(),
+            };
+            assert!(loses_held_data(&Err(reason)), "{reason}");
+            assert!(is_lost(rejected(), 0), "{reason}");
+            assert!(is_lost(rejected(), 2_000), "{reason}");
+        }
+
+        assert!(is_lost(FlowEnd::Revoked(DenyReason::Contained), 0));
+        assert!(is_lost(FlowEnd::NoAnswer, 0));
+    }
+
+    #[test]
+    fn held_data_that_was_forwarded_is_not_lost() {
+        assert!(!is_lost(FlowEnd::Finished, 2_000));
+
+        // The device ended with a reset, which is forwarded after its data.
+        let reset = std::io::ErrorKind::ConnectionReset.into();
+        assert!(!is_lost(FlowEnd::LocalLost(reset), 2_000));
     }
 }
