@@ -32,11 +32,16 @@ pub(super) struct Held<'a> {
 }
 
 impl Held<'_> {
-    /// Tries again for as long as what the device has left may wait. Once it has begun to, the edge
-    /// has its OPEN_OK.
+    /// Retries a server that is down, on behalf of a device that has already sent data and closed
+    /// its connection, and so would never notice a rejection. Returns the server's connection.
+    ///
+    /// The flow is accepted towards the edge gateway (OPEN_OK) before the first retry. If the
+    /// server is not reached after that, the loss is logged and recorded as a gap in the archive.
     ///
     /// # Errors
-    /// `refused`, where the device is still connected; otherwise why the flow has ended.
+    /// `Rejected(refused)`, without a retry, if the device is still connected, sent nothing, or
+    /// sent too much to buffer. `Abandoned` if [`HOLD_TIME`] passes, the device may no longer
+    /// communicate, or file descriptors run short.
     pub(super) async fn connect<'w>(
         self,
         target: impl Fn() -> ConnectTarget<'w>,
@@ -51,23 +56,28 @@ impl Held<'_> {
         tracing::info!(flow = %self.info.flow, device = %self.info.device,
             service = %self.info.service, reason = %refused, bytes,
             "server unreachable and the device has closed the connection; holding what it sent");
-        // If the tunnel is lost by now, nothing changes.
+
+        // An error is ignored: the data is here, and can be delivered without the tunnel.
         tunnel
             .queue(self.number, &ControlFrame::OpenOk)
             .unwrap_or_default();
+
         let reached = self.reached;
+        // Dropping this reports the loss, unless `delivered` was called.
         let held_bytes = HeldBytes {
             held: self,
             bytes,
             is_delivered: false,
         };
-        let again = async {
+
+        let retry_until_connected = async {
             let mut backoff = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX);
             let mut pause = backoff.next_pause();
             loop {
                 tokio::select! {
                     () = sleep(pause) => pause = backoff.next_pause(),
-                    // All held flows at once, before the next message of the device.
+                    // Another flow has reached the server. Retrying at once gives this message a
+                    // chance to arrive before the device's next one.
                     () = reached.notified() => {}
                 }
                 if let Ok(local) = connect(target()).await {
@@ -75,21 +85,23 @@ impl Held<'_> {
                 }
             }
         };
+
         tokio::select! {
             biased;
             denied = guard.stopped() => Err(ConnectError::Abandoned(FlowEnd::Revoked(denied))),
-            // Each holds a descriptor that a device needs which is there.
+            // Devices that are still connected need this flow's file descriptor more.
             () = fd_pressure::begins() => {
                 let error = std::io::ErrorKind::ConnectionRefused.into();
                 Err(ConnectError::Abandoned(FlowEnd::LocalLost(error)))
             }
-            local = timeout(HOLD_TIME, again) => match local {
+            local = timeout(HOLD_TIME, retry_until_connected) => match local {
                 Ok(local) => Ok(held_bytes.delivered(local)),
                 Err(_) => {
                     let error = std::io::ErrorKind::ConnectionRefused.into();
                     Err(ConnectError::Abandoned(FlowEnd::LocalLost(error)))
                 }
             },
+            // This reads the tunnel meanwhile, so that the edge still gets its answers.
             never = read_ahead(tunnel, memory) => match never {},
         }
     }

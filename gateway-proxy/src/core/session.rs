@@ -93,7 +93,14 @@ async fn handshake_permit(
     tokio::time::timeout(timeout, permit).await.ok()?
 }
 
-/// Flow after flow, as long as each leaves the tunnel usable.
+/// Serves the requests that an edge gateway sends on one tunnel to this core gateway. A tunnel
+/// serves one flow at a time, and is reused after a flow that finished or was rejected.
+///
+/// Returns `Ok` when a flow has left the tunnel unusable, or the tunnel was handed over for other use.
+/// `certificate` is the one from the tunnel's handshake, and `drain` signals a graceful shutdown.
+///
+/// # Errors
+/// The tunnel ended or failed outside a flow.
 async fn serve_flows(
     shared: &CoreContext,
     mut tunnel: Box<Tunnel>,
@@ -105,36 +112,46 @@ async fn serve_flows(
         let (number, open) = tokio::select! {
             request = tunnel.next_request() => match request? {
                 TunnelRequest::Flow(number, open) => (number, *open),
+
+                // The edge offers this tunnel for connections from a server to the device.
                 TunnelRequest::Offer(service) => {
-                    // Boxed: most tunnels never come here, and each one's task would have room.
+                    // Boxed, so that only such tunnels need the memory for it.
                     let offer = reverse::serve_offer(shared, tunnel, certificate, service, drain);
                     return Box::pin(offer).await;
                 }
+
+                // An earlier flow has lost its tunnel. That flow's task takes over this one.
                 TunnelRequest::Resume(number, resume) => {
                     match hand_over(shared, certificate, tunnel, number, resume)? {
-                        Some(unwanted) => tunnel = unwanted,
+                        Some(not_resumed) => tunnel = not_resumed,
                         None => return Ok(()),
                     }
                     continue;
                 }
+
+                // An earlier flow has ended, so its task need not wait for it to be resumed.
                 TunnelRequest::End(number, flow, key) => {
-                    // The answer is the same whether there was such a flow.
+                    // The answer does not reveal whether there was such a flow.
                     drop(command_flow(shared, certificate, flow, &key, ResumeCommand::End));
                     reject(&mut tunnel, number, RejectReason::FlowUnknown)?;
                     continue;
                 }
             },
+
+            // GOAWAY asks the edge to stop using the tunnel. Requests under way are still served.
             () = drain.started(), if !goaway_sent => {
                 goaway_sent = true;
                 tunnel.go_away()?;
                 continue;
             }
         };
+
         let opened = OpenedFlow::new(tunnel, number, open);
-        let task = drain.track();
-        // Boxed: an idle tunnel has no flow.
+        let shutdown_token = drain.track();
+        // Boxed, so that an idle tunnel does not reserve the memory of a flow.
         let served = Box::pin(serve_flow(shared, certificate, opened, drain)).await;
-        drop(task);
+        drop(shutdown_token);
+
         tunnel = match served {
             Ok(finished) => match finished.leave(LocalSide::Upstream).usable() {
                 Some(tunnel) => tunnel,
@@ -145,7 +162,12 @@ async fn serve_flows(
     }
 }
 
-/// Serves a flow that the edge has opened, to its end.
+/// Serves one flow that an edge gateway has opened at this core gateway: admits it, connects to its
+/// server, and forwards it until it ends. The archive gets a copy through `shared.taps`.
+///
+/// # Errors
+/// The flow was not admitted, or its server was not reached. The error contains the tunnel, on
+/// which the caller must send the rejection.
 async fn serve_flow(
     shared: &CoreContext,
     certificate: &CertificateInfo,
@@ -162,9 +184,11 @@ async fn serve_flow(
             return Err(RejectedFlow { reason, connection });
         }
     };
-    // Before the connection is made: an edge that loses the tunnel meanwhile has sent the device's
-    // bytes already.
+
+    // The flow must be resumable before the server is connected. An edge sends the device's first
+    // bytes without waiting for an answer, so it cannot start again if the tunnel is lost now.
     let mut resumable = shared.resumable.register(&device, &opened.open);
+
     let recording = Recording {
         info: FlowInfo {
             incarnations: shared.later_incarnations(&mut opened.tunnel),
@@ -175,35 +199,62 @@ async fn serve_flow(
         side: LocalSide::Upstream,
         peer: LocalPeer::Server(Arc::clone(&service.service)),
     };
+
     let info = &recording.info;
     let guard = &admitted.guard;
-    // Boxed: it needs more memory than forwarding, which lasts longer.
+    // Boxed, so that the memory for connecting is freed before the long time of forwarding.
     let connected = Box::pin(connect(shared, &service, info, &mut opened, guard, drain)).await;
+
     serve_opened(admitted, opened, connected, &recording, &mut resumable).await
 }
 
-/// Whose flow it is, says the certificate of the tunnel. That must still be valid at every OPEN;
-/// flows that are already open outlive it.
+/// Decides whether this core gateway accepts a flow that an edge gateway has opened. The device is
+/// identified by the tunnel's `certificate`, never by the content of the request.
+///
+/// Returns the device, the admission that must live as long as the flow, and the service to connect
+/// to.
+///
+/// # Errors
+/// The reason of the first check that fails, which is sent to the edge.
 fn admit(
     shared: &CoreContext,
     certificate: &CertificateInfo,
     opened: &mut OpenedFlow,
 ) -> Result<(DeviceId, AdmittedFlow, ResolvedService), RejectReason> {
     let device = device_of(certificate).ok_or(RejectReason::Denied)?;
+
+    // A tunnel can outlive its certificate, so expiry is checked for each new flow. Flows that are
+    // open already continue.
     if certificate.is_expired(sys::clock::wall_ms()) {
         return Err(RejectReason::CertificateExpired);
     }
+
+    // This checks the device's containment, the policies and the gateway's lease from the KMS; then
+    // whether the device may use the service; then the limits on flows.
     let open = &opened.open;
     let find_service = || shared.services.find(&device, open);
     let admission = &shared.admission;
     let admitted = admission.admit(&device, &open.service, open.protocol, find_service);
     let (admitted, service) = admitted?;
+
+    // The certificate may have been revoked since the handshake. This also links the flow to the
+    // certificate, so that a later revocation stops the flow.
     opened.tunnel.admit(&admitted.guard)?;
+
+    // Operators can end the flows that still use a former version of the service.
     admitted.guard.set_version(service.service.version);
     Ok((device, admitted, service))
 }
 
-/// Connects to the service. If that is down, the data of a device that has left waits for it.
+/// Connects this core gateway to the server of an admitted flow.
+///
+/// If the server is down, the flow is normally rejected at once. The exception is a device that has
+/// sent data and closed without waiting for an answer, as some HL7 senders do. That device would
+/// never notice the rejection, so its data is held while the server is retried for some minutes.
+///
+/// # Errors
+/// `Rejected` if the caller must send the edge gateway a rejection; `Abandoned` if the flow has
+/// ended while it waited.
 async fn connect(
     shared: &CoreContext,
     service: &ResolvedService,
@@ -218,8 +269,10 @@ async fn connect(
         udp: service.session_options(&info.device, open, drain),
         ..service.target(open, shared.timeouts.upstream_connect, loop_check)
     };
-    let failed = |failure| report::not_connected(&info.device, open, failure);
-    let mut connected = connect_for_peer(target(), tunnel, guard, failed).await;
+
+    let report_failure = |failure| report::not_connected(&info.device, open, failure);
+    let mut connected = connect_for_peer(target(), tunnel, guard, report_failure).await;
+
     if let Err(ConnectError::Rejected(reason)) = connected
         && may_hold(reason, open.protocol)
     {
@@ -229,23 +282,29 @@ async fn connect(
             number: opened.number,
             reached: &service.reached,
         };
-        // Boxed: few flows make this call.
+        // Boxed, so that only the few flows that are held need the memory for it.
         connected = Box::pin(held.connect(target, tunnel, guard, reason)).await;
+
+        // Holding has already sent OPEN_OK to the edge, which must not be sent twice.
         opened.is_answered = connected.is_ok();
     }
+
     if let Ok(server) = &connected {
         report::connected(info, server);
+
+        // The server is up, so other flows that are held for it can retry at once.
         service.reached.notify_waiters();
 
-        if let Some(source) = opened
-            .open
-            .source
-            .filter(|_| service.service.preserve_source)
+        // With `preserve_source` the server answers to the device's own address. The firewall must
+        // know that address to deliver the answers to this gateway.
+        if service.service.preserve_source
+            && let Some(source) = opened.open.source
             && let Some(server) = server.peer_addr()
         {
             used_sources::add(&info.device, &service.service, source, server);
         }
     }
+
     connected.map(Box::new).map_err(Box::new)
 }
 

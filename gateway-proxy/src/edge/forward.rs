@@ -97,27 +97,40 @@ impl ForwardToCore {
         })
     }
 
-    /// Forwards a connection to its end, or rejects it.
+    /// Handles one connection of a device at the edge gateway, from admission to its end.
+    ///
+    /// The connection is forwarded if the device's containment level, the policies, the gateway's
+    /// lease from the KMS and the limits on flows all permit that. Otherwise it is rejected.
     pub(super) async fn serve(&self, connection: Box<DeviceConnection>) {
         let route = &self.route;
-        // Before the connection, and so dropped after it, also when the task is dropped.
+
+        // The gateway confirms a containment order to the KMS only after `admitted` is dropped, so
+        // the socket must be closed first. Locals are dropped in reverse order: rebinding
+        // `connection` after `admitted` ensures that also when the task is cancelled.
         let admitted = self
             .admission
             .admit(&route.device, &route.service, route.protocol, || Ok(()));
         let mut connection = connection;
+
         let ended = match &admitted {
             Ok((admitted, ())) => self.forward(&mut connection, &admitted.guard).await,
             Err(reason) => Err(self.report_refusal(&mut connection, *reason)),
         };
         let rejection = self.end(ended, *connection);
-        // Nothing is forwarded any more, so an order need not wait until a rejection is sent.
+
+        // Nothing is forwarded any more, so a containment order need not wait while the device is
+        // sent its rejection.
         drop(admitted);
         if let Some(rejection) = rejection {
             rejection.await;
         }
     }
 
-    /// Ends the device's connection, or returns what informs the device of a rejection first.
+    /// Ends a device's connection according to the result of its flow. `ended` is an `Err` if this
+    /// edge gateway rejected the flow itself.
+    ///
+    /// Returns a future that the caller must await if the device still has to be sent a rejection.
+    /// Returns `None` if the connection has been closed or reset already.
     fn end(
         &self,
         ended: Result<FlowResult, RejectReason>,
@@ -125,6 +138,7 @@ impl ForwardToCore {
     ) -> Option<Rejection<'_>> {
         let route = &self.route;
         let local = connection.local;
+
         let reason = match ended {
             Err(reason) => {
                 flow_refused(reason);
@@ -138,16 +152,27 @@ impl ForwardToCore {
             Ok(FlowResult {
                 ending: FlowEnd::Rejected { reason, .. },
                 ..
-            }) => RejectReason::named(&reason)?,
+            }) => {
+                // The core gateway rejected the flow. If this version does not know the reason, `?`
+                // drops the connection, which resets it.
+                RejectReason::named(&reason)?
+            }
             Ok(FlowResult {
                 ending: FlowEnd::Refused(_),
                 ..
-            }) => return Some(Box::pin(self.rejecter.reject_filtered(local))),
+            }) => {
+                // The device sent a message that the route's content rules do not allow.
+                return Some(Box::pin(self.rejecter.reject_filtered(local)));
+            }
+
+            // The flow was not rejected: it finished, or broke off.
             Ok(ended) => {
                 ended.end(local);
                 return None;
             }
         };
+
+        // The device's first bytes allow a rejection in its own protocol, where there is one.
         let refusal = self.rejecter.refuse(local, connection.first_bytes, reason);
         Some(Box::pin(refusal))
     }
@@ -177,30 +202,48 @@ impl ForwardToCore {
         secured.map_err(|reason| self.report_refusal(connection, reason))
     }
 
-    /// Opens the flow, in plain text where that is the last resort, and forwards it to its end. One
-    /// that is refused for now is offered again where its device has left already.
+    /// Forwards an admitted connection of a device until it ends, and returns how it ended.
+    ///
+    /// The flow is offered to the core gateways first. If none is usable and operators have
+    /// approved a plain-text fallback, it goes directly to the server. If the flow is rejected for
+    /// a temporary reason and the device has already sent its data and closed, the offer is
+    /// repeated for a limited time, because that device would never notice the loss.
+    ///
+    /// # Errors
+    /// Why this edge gateway rejects the connection, for example that it reached no core. A
+    /// rejection by a core is an `Ok` with the ending [`FlowEnd::Rejected`].
     async fn forward(
         &self,
         connection: &mut DeviceConnection,
         guard: &FlowGuard,
     ) -> Result<FlowResult, RejectReason> {
+        // Operators can end the flows that still use a former version of the route.
         guard.set_version(self.route.version);
-        if self.secure(connection, guard).await?.is_break() {
+
+        // This accepts the device's own TLS, if the route has any. A peer that closes before its
+        // first byte only checked the port, as load balancers do.
+        let is_port_check = self.secure(connection, guard).await?.is_break();
+        if is_port_check {
             let ending = FlowEnd::LocalLost(io::ErrorKind::UnexpectedEof.into());
             return Ok(FlowResult::not_opened(FlowNumber::CONNECTION, ending));
         }
+
         let mut open = self.open_frame(connection);
         let record = self.begin_record(connection, &open, guard)?;
         let mut hold = Hold::new(record.info(), guard);
+
         let ended = loop {
             let opened = self.open(connection, &record, &mut open, guard).await;
+
             // Boxed: the flow's task would reserve memory for it while the flow is forwarded.
             let next = self.after_offer(opened, connection, &record, guard, &mut hold);
             if let ControlFlow::Break(ended) = Box::pin(next).await {
                 break ended;
             }
         };
-        hold.over(&ended, &mut connection.local);
+
+        // This logs a warning if data that waited for a core is lost.
+        hold.finish(&ended, &mut connection.local);
         ended.inspect(|ended| record.end(ended))
     }
 
@@ -216,7 +259,14 @@ impl ForwardToCore {
         }
     }
 
-    /// Applies the route's rules to the connection, and begins the flow's record.
+    /// Installs the route's content rules on a device's connection, and creates the record under
+    /// which the flow is listed, logged and reported.
+    ///
+    /// Content rules say which messages a device may send, for example which HL7 types. In audit
+    /// mode (`route.audit` is set) violations are only reported; otherwise they are blocked.
+    ///
+    /// # Errors
+    /// [`RejectReason::Denied`] if rules are enforced but the stream cannot be parsed at all.
     fn begin_record(
         &self,
         connection: &mut DeviceConnection,
@@ -230,12 +280,16 @@ impl ForwardToCore {
             service: open.service.clone(),
             incarnations: None,
         };
+
         if let Some(rules) = &self.route.rules {
-            let share = MemoryReservation::of(guard.memory());
-            let filter = FilteredReader::new(info.clone(), Arc::clone(rules), share);
+            let memory = MemoryReservation::of(guard.memory());
+            let filter = FilteredReader::new(info.clone(), Arc::clone(rules), memory);
+
+            // There is no filter for a stream that stays encrypted, because the device's TLS is too
+            // old for this gateway to terminate.
             match (filter, self.route.audit) {
                 (Some(filter), audit) => connection.local.filter_with(filter.audited_as(audit)),
-                // TLS that is too old to end here passes unchanged, as it does without rules.
+                // Audit mode blocks nothing, and reports what enforcement would have refused.
                 (None, Some(digest)) => {
                     telemetry::units_audited(&info, OLD_TLS, 1);
                     reporting::audited(&info, digest, (RefusalReason::DeviceTls, OLD_TLS), 1);
@@ -243,6 +297,7 @@ impl ForwardToCore {
                 (None, None) => return Err(self.report_refusal(connection, RejectReason::Denied)),
             }
         }
+
         let peer = LocalPeer::Device {
             ip: connection.source.ip(),
             listen: self.route.listen,
@@ -253,7 +308,12 @@ impl ForwardToCore {
         Ok(FlowRecord::new(&info, open, peer, tls))
     }
 
-    /// Decides after an offer whether the flow has ended, goes in plain text, or is offered again.
+    /// Decides how a device's flow continues after it was offered to the core gateways with the
+    /// result `opened`. If the plain-text fallback applies, the whole flow is forwarded here.
+    ///
+    /// Returns `Break` with the flow's final result, or `Continue` if the caller should offer the
+    /// flow again. `Continue` comes after a pause, and only for a device that has sent data and
+    /// closed its connection: `hold` lets such data wait through a temporary failure.
     async fn after_offer(
         &self,
         opened: Result<FlowResult, RejectReason>,
@@ -263,20 +323,33 @@ impl ForwardToCore {
         hold: &mut Hold<'_>,
     ) -> ControlFlow<Result<FlowResult, RejectReason>> {
         let ended = self.or_plaintext(opened, connection, record, guard).await;
+
+        // Only the first offer is reported, so that retries do not count as further connections.
         if !hold.has_begun() {
             report::offered(&self.route, connection, &ended);
         }
-        // Boxed: few flows wait in this call.
-        if hold.concerns(&ended)
-            && Box::pin(hold.again(&ended, &mut connection.local, &self.cores)).await
-        {
+
+        // Boxed, so that only the few flows that wait here need the memory for it.
+        let should_retry = hold.may_retry(&ended)
+            && Box::pin(hold.wait_for_retry(&ended, &mut connection.local, &self.cores)).await;
+        if should_retry {
             ControlFlow::Continue(())
         } else {
             ControlFlow::Break(ended)
         }
     }
 
-    /// Where no core can forward the flow, an order may let it go to its server in plain text.
+    /// Falls back to an unencrypted connection from this edge gateway directly to the server, and
+    /// returns the result of forwarding the whole flow over it.
+    ///
+    /// `opened` is the result of offering the flow to the core gateways. It is returned unchanged
+    /// unless all of these hold:
+    ///
+    /// * The route names a server for the fallback.
+    /// * No core was usable, and none of the device's bytes were sent. A core that rejects the
+    ///   flow, for example as overloaded, rules out the fallback, unless its reason is that the
+    ///   device's certificate has expired.
+    /// * A policy, which two operators have approved, permits plain text for this flow now.
     async fn or_plaintext(
         &self,
         opened: Result<FlowResult, RejectReason>,
@@ -293,18 +366,23 @@ impl ForwardToCore {
         let Ok(plain_guard) = guard.for_plaintext() else {
             return opened;
         };
-        // The flow counts once, and is ended by the guard that it checks.
+
+        // The flow now has two guards. The route's version moves to the one that is checked before
+        // each write, so that the flow counts once and can be ended after a change of the route.
         guard.set_version(None);
         plain_guard.set_version(self.route.version);
+
         let taps = connection.first_bytes.taps();
-        // Boxed: hardly any flow makes this call.
+        // Boxed, so that only the few flows that fall back need the memory for it.
         let ended = Box::pin(plaintext::run(
             &mut connection.local,
             (connection.source, server),
             (record, taps),
             &plain_guard,
         ));
+
         ended.await.map_err(|failure| {
+            // The server was not reached either. The flow may be retried under its first guard.
             guard.set_version(self.route.version);
             connection.detail = Some(failure.detail.into());
             failure.reason

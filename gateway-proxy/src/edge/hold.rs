@@ -21,8 +21,8 @@ use crate::socket::{LocalConnection, fd_pressure};
 pub(super) struct Hold<'a> {
     info: &'a FlowInfo,
     guard: &'a FlowGuard,
-    /// Since when, and how many bytes.
-    left: Option<(Instant, u64)>,
+    /// Since when the data of a device that has closed is waiting, and how many bytes it has.
+    undelivered: Option<(Instant, u64)>,
     /// A count, which is smaller than a `Backoff`: every flow has this.
     tries: u32,
 }
@@ -32,88 +32,117 @@ impl<'a> Hold<'a> {
         Self {
             info,
             guard,
-            left: None,
+            undelivered: None,
             tries: 0,
         }
     }
 
     pub(super) fn has_begun(&self) -> bool {
-        self.left.is_some()
+        self.undelivered.is_some()
     }
 
-    /// Whether the flow was refused for now, by the time that its device may have left.
-    pub(super) fn concerns(&self, opened: &Result<FlowResult, RejectReason>) -> bool {
-        !self.info.protocol.awaits_answer()
-            && !self.info.protocol.is_udp()
-            && temporary(opened).is_some()
-            && !fd_pressure::is_active()
+    /// Returns whether a flow that was offered to the core gateways with the result `opened` is
+    /// eligible to wait and be offered again.
+    ///
+    /// Waiting is meant for devices that send a message and close without reading an answer, and so
+    /// would never notice a rejection. [`Self::wait_for_retry`] checks that the device has closed.
+    pub(super) fn may_retry(&self, opened: &Result<FlowResult, RejectReason>) -> bool {
+        // A DICOM or HTTP client, for example, always reads an answer and so sees the rejection.
+        // UDP promises no delivery.
+        let protocol = self.info.protocol;
+        if protocol.awaits_answer() || protocol.is_udp() {
+            return false;
+        }
+
+        let is_temporary_and_unsent = temporary(opened).is_some();
+
+        // A waiting flow occupies a file descriptor. When those run short, devices that are still
+        // connected come first.
+        is_temporary_and_unsent && !fd_pressure::is_active()
     }
 
-    /// Whether the flow is to be opened again, once it is time for that.
-    pub(super) async fn again(
+    /// Waits until a flow that failed for a temporary reason should be offered to the core gateways
+    /// again. The device's data stays unread in the socket `local` meanwhile.
+    ///
+    /// Returns `true` after the pause. Returns `false` if the flow is to be given up: the device is
+    /// still connected and so can be sent the rejection, it sent nothing, its data has waited for
+    /// [`HOLD_TIME`], it may no longer communicate, or file descriptors run short.
+    pub(super) async fn wait_for_retry(
         &mut self,
         opened: &Result<FlowResult, RejectReason>,
         local: &mut LocalConnection,
         cores: &CoreSelector,
     ) -> bool {
-        if self.left.is_none() {
+        // The first call checks that the device has sent data and closed, and starts the clock.
+        if self.undelivered.is_none() {
             let Some(bytes) = left(local).await else {
                 return false;
             };
             let reason = temporary(opened);
             tracing::info!(flow = %self.info.flow, device = %self.info.device, reason, bytes,
                 "flow refused and the device has closed the connection; holding what it sent");
-            self.left = Some((Instant::now(), bytes));
+            self.undelivered = Some((Instant::now(), bytes));
         }
-        let is_late = self
-            .left
+
+        let has_waited_too_long = self
+            .undelivered
             .is_none_or(|(since, _)| since.elapsed() >= HOLD_TIME);
-        if is_late {
+        if has_waited_too_long {
             return false;
         }
+
         self.tries += 1;
         let pause = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX).pause_after(self.tries);
         let waited = async {
-            let was_there = cores.is_any_there();
+            // If all cores were unreachable, the pause ends early as soon as one is back.
+            let had_reachable_core = cores.is_any_there();
             let until = Instant::now() + pause;
-            while Instant::now() < until && (was_there || !cores.is_any_there()) {
+            while Instant::now() < until && (had_reachable_core || !cores.is_any_there()) {
                 sleep(HOLD_RETRY_INTERVAL).await;
             }
         };
-        let is_needed = tokio::select! {
+
+        tokio::select! {
             biased;
             _ = self.guard.stopped() => false,
-            // Each holds a descriptor that a device needs which is there.
+            // Devices that are still connected need this flow's file descriptor more.
             () = fd_pressure::begins() => false,
             () = waited => true,
-        };
-        is_needed
+        }
     }
 
-    /// The flow was opened after all, or is not offered again.
-    pub(super) fn over(
+    /// Logs a warning if data is lost that a device sent before it closed its connection, since the
+    /// device itself will never notice. `opened` is the result of the last attempt to forward the
+    /// flow, and `local` is the device's connection.
+    ///
+    /// The warning is written when `self` is dropped at the end of this call, if `self.undelivered`
+    /// is then set.
+    pub(super) fn finish(
         mut self,
         opened: &Result<FlowResult, RejectReason>,
         local: &mut LocalConnection,
     ) {
         if !loses_held_data(opened) {
-            self.left = None;
+            self.undelivered = None;
         }
-        // The core had some of it, and neither side could buffer all: it is too long.
+
+        // A flow cannot be retried once some of its bytes were sent. The core gateway normally
+        // holds such data while the server is down, but rejects a message that is too long to
+        // buffer. If the device has closed, the bytes sent and the bytes still unread are lost.
         if let Ok(report) = opened
             && matches!(report.ending, FlowEnd::Rejected { retryable, .. } if retryable)
             && report.sent > 0
             && !self.info.protocol.awaits_answer()
-            && let Some(rest) = local.left()
+            && let Some(unread_bytes) = local.left()
         {
-            self.left = Some((Instant::now(), report.sent + rest));
+            self.undelivered = Some((Instant::now(), report.sent + unread_bytes));
         }
     }
 }
 
 impl Drop for Hold<'_> {
     fn drop(&mut self) {
-        if let Some((_, bytes)) = self.left {
+        if let Some((_, bytes)) = self.undelivered {
             let FlowInfo {
                 flow,
                 device,

@@ -53,7 +53,11 @@ pub(super) async fn serve(
     }
 }
 
-/// Finds the route of a connection whose source is known, and forwards it.
+/// Returns the handler that a listener of an edge gateway calls for each accepted connection.
+///
+/// The handler chooses among `routes` by the connection's source address, and spawns a task that
+/// forwards the connection. A connection from an address that no route permits is reported and
+/// reset. The handler's second argument makes a graceful shutdown wait for the task.
 fn dispatcher(
     shared: &EdgeContext,
     routes: Vec<RouteEntry>,
@@ -64,35 +68,42 @@ fn dispatcher(
     let routes: Vec<_> = routes.collect();
     let by_host = by_host(&routes);
     let floating = shared.floating.clone();
-    move |accepted, task| {
-        // Routes that share a listener have no address in common.
+
+    move |accepted, shutdown_token| {
+        // Routes that share a listener have no address in common, so at most one matches. The map
+        // of single addresses saves a search through thousands of routes.
         let source = accepted.source.ip();
         let by_network = || routes.iter().find(|it| it.route().from.contains(source));
-        let Some(forward) = by_host.get(&source).or_else(by_network) else {
+        let Some(forwarder) = by_host.get(&source).or_else(by_network) else {
             report::source_not_permitted(routes.iter().map(|it| it.route()), source);
-            let only = match &routes[..] {
+            // The refusal can name a device and a service only if there is just one route.
+            let only_route = match &routes[..] {
                 [only] => Some((&only.route().device, &only.route().service)),
                 _ => None,
             };
-            return listener::reset_denied(accepted, only);
+            return listener::reset_denied(accepted, only_route);
         };
-        let tracked = floating.track(&accepted);
-        let connection = forward.prepare_connection(accepted);
-        let forward = Arc::clone(forward);
+
+        // A floating address can move to the other gateway of a pair. Connections to such an
+        // address must then be ended here, since no packet of the device will arrive again.
+        let floating_connection = floating.track(&accepted);
+        let connection = forwarder.prepare_connection(accepted);
+        let forwarder = Arc::clone(forwarder);
+
         // The task's owner is the runtime: it ends with its flow, or when the runtime is dropped
         // at the end of a drain, which resets the connection.
-        if let Some(tracked) = tracked {
+        if let Some(floating_connection) = floating_connection {
             sys::task::spawn_movable("flow", async move {
                 tokio::select! {
-                    () = forward.serve(connection) => {}
-                    () = rare_event(tracked.expire_after_move()) => {}
+                    () = forwarder.serve(connection) => {}
+                    () = rare_event(floating_connection.expire_after_move()) => {}
                 }
-                drop(task);
+                drop(shutdown_token);
             });
         } else {
             sys::task::spawn_movable("flow", async move {
-                forward.serve(connection).await;
-                drop(task);
+                forwarder.serve(connection).await;
+                drop(shutdown_token);
             });
         }
     }

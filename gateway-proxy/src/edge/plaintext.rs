@@ -34,7 +34,7 @@ use net::address::HostPort;
 struct CopyDirection {
     tap: Box<dyn Tap>,
     buffer: Box<[u8]>,
-    /// The part of `place` that waits.
+    /// The part of `buffer` that waits.
     waits: Range<usize>,
     /// It is one byte that its sender has marked as urgent.
     is_urgent: bool,
@@ -69,14 +69,20 @@ pub(super) fn has_no_core(opened: &Result<FlowResult, RejectReason>) -> bool {
     }
 }
 
-/// Whether the core did not answer, or does not accept the device's certificate; and nothing of the
-/// device's was sent.
+/// Returns whether an attempt found its core gateway unusable before any payload had passed in
+/// either direction. Only then may the flow start again over the plain-text fallback.
+///
+/// A core is unusable if the tunnel was lost, if the core did not answer, or if it rejected the
+/// device's certificate as expired.
 pub(super) fn was_never_sent(report: &FlowResult) -> bool {
-    if report.sent > 0 || report.delivered > 0 {
+    let has_moved_payload = report.sent > 0 || report.delivered > 0;
+    if has_moved_payload {
         return false;
     }
+
     match &report.ending {
         FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer => true,
+        // Any other rejection is the decision of a working core, which plain text must not bypass.
         rejected @ FlowEnd::Rejected { .. } => rejected.is_expiry(),
         FlowEnd::Finished
         | FlowEnd::LocalLost(_)
@@ -86,8 +92,14 @@ pub(super) fn was_never_sent(report: &FlowResult) -> bool {
     }
 }
 
-/// Connects to the server itself and forwards the flow to its end. `pass` is the one for plain
-/// text.
+/// Connects from the edge gateway directly to `server`, and copies bytes between it and `device`
+/// without a tunnel until the flow ends. `source` is the device's address.
+///
+/// `guard` must come from [`FlowGuard::for_plaintext`], so that the flow stops as soon as the
+/// permission for plain text ends. The caller closes or resets the device's connection.
+///
+/// # Errors
+/// The server was not reached. Nothing has been forwarded then.
 pub(super) async fn run(
     device: &mut LocalConnection,
     (source, server): (SocketAddr, &HostPort),
@@ -104,7 +116,8 @@ pub(super) async fn run(
         error = device.reset_by_peer() => return Ok(ended(FlowEnd::LocalLost(error), [0, 0])),
     };
     let mut upstream = connected?;
-    let measured = PlaintextGauge::new(record.info(), server);
+
+    let plaintext_gauge = PlaintextGauge::new(record.info(), server);
     let FlowTaps {
         to_service,
         to_device,
@@ -115,14 +128,20 @@ pub(super) async fn run(
     ];
     let mut memory = MemoryReservation::of(guard.memory());
     memory.resize(2 * BUFFER_BYTES);
+
     let ending = pump(&mut directions, device, &mut upstream, guard).await;
+
+    // When one side breaks off, the bytes that it sent before are still delivered, as they would be
+    // on a direct connection. `finish` returns a reason if the guard stops that delivery.
     let [to_service, to_device] = &mut directions;
     let ending = match ending {
+        // The device's connection failed, or the route's content rules refused a message.
         ending @ (FlowEnd::LocalLost(_) | FlowEnd::Refused(_)) => {
             let stall_limit = ending.stall_limit();
             let rest = to_service.finish(device, &mut upstream, guard, stall_limit);
             rest.await.map_or(ending, FlowEnd::Revoked)
         }
+        // The server's connection failed.
         ending @ FlowEnd::Aborted(_) => {
             let rest = to_device.finish(&mut upstream, device, guard, StallLimit::Short);
             rest.await.map_or(ending, FlowEnd::Revoked)
@@ -133,11 +152,13 @@ pub(super) async fn run(
         | FlowEnd::NoAnswer
         | FlowEnd::Revoked(_)) => over,
     };
+
+    // Unless the flow has finished, dropping `upstream` resets it, so that the server cannot take
+    // a truncated stream for a complete one.
     if let FlowEnd::Finished = ending {
-        // Otherwise it is reset when it is dropped.
         upstream.close().unwrap_or_default();
     }
-    drop(measured);
+    drop(plaintext_gauge);
     Ok(ended(ending, directions.map(|direction| direction.passed)))
 }
 

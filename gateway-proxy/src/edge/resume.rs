@@ -161,39 +161,57 @@ impl TunnelSource for ResumeClient {
         Poll::Pending
     }
 
+    /// Returns a future that makes a new tunnel to the same core gateway, and resumes this flow on
+    /// it after its former tunnel was lost. `delivered` is the number of the server's bytes that
+    /// were written to the device; the core continues from that offset.
+    ///
+    /// Attempts are repeated with back-off. The future fails if the core cannot resume the flow, if
+    /// the core has stopped, or after [`RESUME_TIMEOUT`]. It fails much sooner if another core is
+    /// reachable, because a device that is reset can then reconnect through that one.
     fn next(&mut self, delivered: u64, _resumable: RangeInclusive<u64>) -> NextTunnel<'_> {
         let begun = Instant::now();
-        let until = begun + RESUME_TIMEOUT;
+        let deadline = begun + RESUME_TIMEOUT;
         if let Some(cores) = &self.cores {
             cores.probe_others(&self.pool, begun.into_std());
         }
+
         Box::pin(async move {
             let mut backoff = Backoff::new(RESUME_RETRY_INTERVAL, RESUME_RETRY_MAX);
-            while self.not_before < until {
-                // Also after a successful attempt: tunnels that are lost at once must not keep two
-                // gateways busy.
+            while self.not_before < deadline {
+                // The pause also applies after an earlier successful resumption, so that tunnels
+                // that are lost at once cannot keep two gateways busy.
                 sleep_until(self.not_before).await;
                 self.not_before = Instant::now() + backoff.next_pause();
+
                 // Evaluated before the attempt: when both cores are reachable again, after an
                 // interruption of the edge's own network, the one that has the flow still gets its
                 // request.
-                let has_another = self.has_another(begun);
-                let is_held = begun.elapsed() < self.pool.timeouts().resume_hold;
-                let limit = if is_held {
+                let has_reachable_alternative = self.has_another(begun);
+
+                // A core that has noticed the loss waits only `resume_hold` for the flow. Attempts
+                // are short during that time, so that one lost packet does not use all of it.
+                let core_still_waits = begun.elapsed() < self.pool.timeouts().resume_hold;
+                let attempt_timeout = if core_still_waits {
                     RESUME_TRY_TIMEOUT
                 } else {
                     self.pool.timeouts().handshake
                 };
-                match timeout(limit, self.request_resume(delivered)).await {
-                    Ok(Ok(joined)) => {
+
+                match timeout(attempt_timeout, self.request_resume(delivered)).await {
+                    Ok(Ok(resumed)) => {
                         tracing::info!(flow = %self.flow, "flow resumed on another tunnel");
-                        return Ok(joined);
+                        return Ok(resumed);
                     }
                     Ok(Err(Failed::ForGood(why))) => return Err(why),
-                    Ok(Err(Failed::Refused)) if !is_held => return Err(ResumeError::CoreStopped),
+                    // A firewall that restarts also refuses connections, so an early refusal does
+                    // not prove that the core has stopped.
+                    Ok(Err(Failed::Refused)) if !core_still_waits => {
+                        return Err(ResumeError::CoreStopped);
+                    }
                     Ok(Err(Failed::Refused | Failed::Once)) | Err(_) => {}
                 }
-                if has_another && begun.elapsed() >= RESUME_TIMEOUT_WITH_ALTERNATIVE {
+
+                if has_reachable_alternative && begun.elapsed() >= RESUME_TIMEOUT_WITH_ALTERNATIVE {
                     return Err(ResumeError::Elsewhere);
                 }
             }

@@ -26,7 +26,16 @@ static NO_TUNNEL: Repeats<(DeviceId, GatewayId)> =
     Repeats::new(REFUSAL_LINES_MAX, REPEATED_LINE_PERIOD);
 
 impl ForwardToCore {
-    /// Opens the flow at the first core that accepts it, and forwards it to its end.
+    /// Offers a device's flow to one core gateway after another, and forwards it to its end through
+    /// the first that accepts it.
+    ///
+    /// The next core is tried only while none of the device's bytes were sent. If no core accepts,
+    /// the result is the most relevant failed attempt: a rejection rather than a missing answer.
+    ///
+    /// # Errors
+    /// `CoreUnreachable` if no tunnel to any core could be made. `Overloaded` if a core was skipped
+    /// because the device opens too many tunnels, and no other core gave a rejection that rules out
+    /// plain text. The difference matters: `Overloaded` never leads to the plain-text fallback.
     pub(super) async fn open(
         &self,
         connection: &mut DeviceConnection,
@@ -34,33 +43,43 @@ impl ForwardToCore {
         open: &mut Open,
         guard: &FlowGuard,
     ) -> Result<FlowResult, RejectReason> {
-        let mut refused = None;
+        let mut failed_attempt = None;
         let mut reason = RejectReason::CoreUnreachable;
-        // What a core is sent that does not take the flow could not go in plain text any more.
-        let has_resort = self.route.plain.is_some() && guard.for_plaintext().is_ok();
+
+        // Bytes that were sent to a core cannot be sent again in plain text. So with a fallback,
+        // `may_be_rejected` delays reading from the device until the core has accepted.
+        let has_plaintext_fallback = self.route.plain.is_some() && guard.for_plaintext().is_ok();
+
         for mut core in self.cores.untried() {
-            core.options.may_be_rejected |= has_resort;
+            core.options.may_be_rejected |= has_plaintext_fallback;
             match self.open_at(core, connection, record, open, guard).await {
-                AttemptOutcome::Ended(report) => return Ok(report),
-                AttemptOutcome::Refused(report) => {
-                    refused = Some(more_relevant(refused.take(), report))
+                AttemptOutcome::Ended(result) => return Ok(result),
+                AttemptOutcome::Refused(result) => {
+                    failed_attempt = Some(more_relevant(failed_attempt.take(), result))
                 }
                 AttemptOutcome::Unreached => {}
                 AttemptOutcome::Congested => reason = RejectReason::Overloaded,
             }
-            // The core may have received the OPEN all the same, and must not take one flow for the
-            // other when it is asked to resume.
+
+            // The core may have received the OPEN frame all the same. With a new key it cannot
+            // confuse that attempt with a later one when a flow is resumed.
             open.key = ResumeKey::random();
         }
-        // A core that was not tried, because the device makes too many tunnels, may well be
-        // reachable, whatever the others answered.
-        let counts = |report: &FlowResult| {
-            reason == RejectReason::CoreUnreachable || !plaintext::was_never_sent(report)
+
+        // A skipped core may well be reachable. In that case, a failed attempt that the caller
+        // would read as "no core is usable" is replaced by `Overloaded`.
+        let is_conclusive = |result: &FlowResult| {
+            reason == RejectReason::CoreUnreachable || !plaintext::was_never_sent(result)
         };
-        refused.filter(counts).ok_or(reason)
+        failed_attempt.filter(is_conclusive).ok_or(reason)
     }
 
-    /// Offers the flow to one core, and forwards it to its end if that accepts it.
+    /// Offers a device's flow to one core gateway, and forwards it to its end if the core accepts.
+    ///
+    /// An idle tunnel from the pool is used if there is one. If that tunnel turns out to be dead
+    /// before any of the device's bytes were sent, the offer is repeated once on a new tunnel.
+    ///
+    /// `Ended` is final. After every other outcome the caller may try another core.
     async fn open_at(
         &self,
         core: Candidate<'_>,
@@ -72,10 +91,12 @@ impl ForwardToCore {
         // Boxed, and the result too: the flow's task would reserve memory for them to its end.
         let tunnel = core.pool.check_out(core.timeout);
         let mut dialled = Box::pin(wait_for_tunnel(&connection.local, guard, tunnel)).await;
+
         loop {
-            let taken = match dialled {
-                Ok(taken) => taken,
+            let pooled_tunnel = match dialled {
+                Ok(pooled_tunnel) => pooled_tunnel,
                 Err(NoTunnel::Abandoned(ending)) => {
+                    // The device has reset the connection, or may no longer communicate.
                     crate::flow::access_log::flow_ended(&ending);
                     return AttemptOutcome::Ended(FlowResult::not_opened(
                         FlowNumber::CONNECTION,
@@ -92,21 +113,25 @@ impl ForwardToCore {
                     connection
                         .detail
                         .get_or_insert(format!("{id}: {why}").into());
-                    // No request was sent to the core, and it is not known to be unreachable.
-                    let is_crowd = matches!(error, DialError::Congested);
-                    return if is_crowd && core.pool.connector().rank() < HealthRank::Away {
+
+                    // `Congested` is this gateway's own limit on new tunnels. It must not pass for
+                    // an outage of the core, unless the core is known to be unreachable anyway.
+                    let is_only_congested = matches!(error, DialError::Congested)
+                        && core.pool.connector().rank() < HealthRank::Away;
+                    return if is_only_congested {
                         AttemptOutcome::Congested
                     } else {
                         AttemptOutcome::Unreached
                     };
                 }
             };
-            let (ended, again) = self
-                .attempt(&core, connection, taken, record, open, guard)
+
+            let (ended, retry) = self
+                .attempt(&core, connection, pooled_tunnel, record, open, guard)
                 .await;
-            // Nothing of the device's was sent, so the flow can start from the beginning.
-            match again {
-                // A tunnel that was idle may have lost its core unseen.
+
+            match retry {
+                // An idle tunnel can die unnoticed while the core is healthy.
                 RetryDecision::Fresh => {
                     open.key = ResumeKey::random();
                     let fresh = core.pool.connector().dial(core.timeout);
@@ -118,7 +143,11 @@ impl ForwardToCore {
         }
     }
 
-    /// Opens the flow on this tunnel and forwards it to its end.
+    /// Opens a device's flow on the tunnel `taken`, and forwards it until it ends or is rejected.
+    ///
+    /// Afterwards the tunnel returns to its pool if it can serve another flow, and the recorded
+    /// health of the core gateway is updated. Returns the flow's result, and whether and where the
+    /// flow may be tried again.
     async fn attempt(
         &self,
         core: &Candidate<'_>,
@@ -134,13 +163,15 @@ impl ForwardToCore {
             reused,
         } = *taken;
         let pool = core.pool;
-        let opened = sys::clock::monotonic();
+
+        let started_at = sys::clock::monotonic();
         telemetry::tunnel_used(reused);
-        let measured = crate::flow::access_log::OpenFlowGauge::new();
+        let open_flow_gauge = crate::flow::access_log::OpenFlowGauge::new();
         let mut resume = ResumeClient::new(pool, open).with_alternatives(&self.cores);
         let taps = record.open(connection.first_bytes.taps(), Some(&pool.core().id));
-        let active = pool.connector().health().count_flow();
-        // A core that was revoked since the tunnel was made counts as lost.
+        let counted_at_core = pool.connector().health().count_flow();
+
+        // If the core was revoked since the handshake, the tunnel is treated as lost.
         let begun = match tunnel.admit(guard) {
             Ok(()) => begin(&mut tunnel, open),
             Err(_) => Err(TunnelError::Ended),
@@ -161,30 +192,37 @@ impl ForwardToCore {
                 FlowResult::not_opened(FlowNumber::CONNECTION, FlowEnd::TunnelLost(error))
             }
         };
-        drop(active);
-        measured.ended(&report);
+
+        drop(counted_at_core);
+        open_flow_gauge.ended(&report);
         telemetry::stale_frames(std::mem::take(&mut tunnel.inbox.stale));
-        let stale = reused && !report.answered && report.sent == 0;
+
+        // `Unreported` means that the tunnel was reset before the core learned of the flow's end.
+        // The core would wait for the flow to resume, so the end is sent on another tunnel.
+        let was_dead_while_idle = reused && !report.answered && report.sent == 0;
         match report.leave(tunnel, LocalSide::Device) {
-            // The core would reject every flow on it, and a new one may have another certificate.
+            // The tunnel's certificate has expired, so the core would reject every flow on it.
             TunnelReuse::Usable(_) if report.ending.is_expiry() => {}
             TunnelReuse::Usable(tunnel) => pool.check_in(tunnel, made),
             // The core has not received the flow.
-            TunnelReuse::Unreported if stale => {}
-            // A core does not wait for a session to resume.
+            TunnelReuse::Unreported if was_dead_while_idle => {}
+            // A core does not wait for a UDP session to resume.
             TunnelReuse::Unreported if open.protocol.is_udp() => {}
             TunnelReuse::Unreported => resume.send_end(),
             TunnelReuse::Closed => {}
         }
+
         if let FlowEnd::NoAnswer = report.ending {
-            pool.connector().health().suspect(opened);
+            pool.connector().health().suspect(started_at);
         }
+        // An older core without UDP support closes the tunnel, but is still healthy for TCP.
         if !may_lack_udp(open.protocol, &report) {
             update_health(pool, &report, made, reused);
         }
+
         connection.detail = report::core_answer(&pool.core().id, &report);
-        let again = RetryDecision::after(&report, reused);
-        (report, again)
+        let retry = RetryDecision::after(&report, reused);
+        (report, retry)
     }
 }
 
@@ -263,19 +301,32 @@ enum RetryDecision {
 }
 
 impl RetryDecision {
-    /// Only while nothing of the device's was sent: it would be lost or duplicated otherwise.
+    /// Decides whether a flow is opened again after an attempt that ended as `report` says: at the
+    /// same core gateway on a new tunnel (`Fresh`), at another core (`Elsewhere`), or not at all.
+    ///
+    /// `reused` is true if the attempt used an idle tunnel from the pool rather than a new one.
     fn after(report: &FlowResult, reused: bool) -> Self {
+        // The server may or may not have received these bytes. Starting again could lose or
+        // duplicate a part of the device's stream.
         if report.sent > 0 {
             return Self::No;
         }
+
         match &report.ending {
+            // The core had accepted the flow, so the server has seen a connection already.
             FlowEnd::TunnelLost(_) if report.answered => Self::No,
+
+            // An idle tunnel can die unnoticed while the core is healthy.
             FlowEnd::TunnelLost(_) if reused => Self::Fresh,
+
+            // This core cannot serve the flow now, but another one may.
             FlowEnd::TunnelLost(_)
             | FlowEnd::NoAnswer
             | FlowEnd::Rejected {
                 retryable: true, ..
             } => Self::Elsewhere,
+
+            // The flow is over, or has failed for a reason that another core would not change.
             FlowEnd::Finished
             | FlowEnd::Rejected { .. }
             | FlowEnd::LocalLost(_)
