@@ -134,22 +134,34 @@ impl DeviceAccess {
         Some(self.state().containment.as_ref()?.level)
     }
 
-    /// Admits a flow if it may be forwarded now. Decision and registration are one step under one
-    /// lock: a flow either sees an order and a policy, or is found and cut by them.
+    /// Admits a new flow of this device to `target`, and registers it so that it can be stopped
+    /// later. The flow must check the returned guard before each write; dropping the guard
+    /// unregisters the flow.
+    ///
+    /// # Errors
+    /// `Contained` if the device's containment level forbids the service, and `Denied` if the
+    /// policies forbid the flow. `NoLease` if the KMS does not know the device, or this gateway has
+    /// been out of contact with the KMS for longer than the device is allowed.
     pub(super) fn admit(self: &Arc<Self>, target: FlowTarget) -> Result<FlowGuard, DenyReason> {
+        // One lock covers the decision and the registration. So a concurrent containment order or
+        // change of policy is either seen here, or finds the registered flow and stops it.
         let mut state = self.state();
         let containment = state.containment.as_ref().ok_or(DenyReason::NoLease)?;
         self.rule(containment, &target)?;
-        let observed = containment.level == ContainLevel::Observe;
+        let is_observed = containment.level == ContainLevel::Observe;
         self.check_lease()?;
+
         let stop = Arc::<StopSignal>::default();
         let id = state.next_id;
         state.next_id += 1;
+
+        // The level `Observe` blocks nothing, but reports each flow. A plain-text fallback is the
+        // second admission of a flow that was reported at its first.
         let service = target.service.clone();
-        // A flow in plain text was admitted before.
-        if observed && !target.plaintext {
+        if is_observed && !target.plaintext {
             reporting::flow_observed(&self.device, &service);
         }
+
         let live = LiveFlow {
             target,
             stop: Arc::clone(&stop),
@@ -158,7 +170,8 @@ impl DeviceAccess {
         };
         state.flows.insert(id, live);
         drop(state);
-        if observed {
+
+        if is_observed {
             telemetry::observed_flow(&self.device, &service, "opened");
         }
         Ok(FlowGuard::new(Arc::clone(self), id, stop))
@@ -231,33 +244,48 @@ impl DeviceAccess {
         }
     }
 
-    /// Applies the device's containment, and cuts the flows that it forbids. Returns whether
-    /// anything has changed.
+    /// Stores the containment that the KMS reports for this device, and signals the open flows that
+    /// it or the policies forbid to stop. Those flows end later, in their own tasks.
+    ///
+    /// Returns `false` if the same containment was stored already. The caller must make sure that
+    /// `containment` is not older than the stored one.
     pub(super) fn apply(&self, mut containment: ContainmentState) -> bool {
         let mut state = self.state();
+
+        // Epochs number the containment orders of a device. A cluster that is restored from a
+        // backup has a new generation and may reuse epochs, so the former ones no longer count.
         if state.generation != containment.generation {
             state.generation = containment.generation;
-            (state.saved_epoch, state.acknowledged) = (0, 0);
+            state.saved_epoch = 0;
+            state.acknowledged = 0;
         }
-        // What is acknowledged is no news.
-        if std::mem::take(&mut containment.settled) {
+
+        // The KMS needs no acknowledgement of a settled order. The flag is cleared, so that it does
+        // not count as a change in the comparison below.
+        let is_settled = std::mem::take(&mut containment.settled);
+        if is_settled {
             state.acknowledged = state.acknowledged.max(containment.epoch);
         }
         if state.containment.as_ref() == Some(&containment) {
             return false;
         }
-        // Flows read the lease without the lock: a shorter allowance counts from now on.
+
+        // The allowance is how long the device is served without the KMS. Flows read it before each
+        // write, without the lock, so a shorter one applies at once.
         let allowance = nanoseconds(containment.allowance);
         self.allowance_ns.store(allowance, Ordering::Relaxed);
         let cut = self.cut(&containment, state.flows.values());
-        let order = |it: &ContainmentState| (it.generation, it.epoch);
-        let ordered = state.containment.as_ref().map(order) != Some(order(&containment));
-        if ordered && (containment.epoch > 0 || cut > 0) {
+
+        // Epoch 0 means that the device never had an order, which alone is not worth a log line.
+        let order_id = |it: &ContainmentState| (it.generation, it.epoch);
+        let is_new_order = state.containment.as_ref().map(order_id) != Some(order_id(&containment));
+        if is_new_order && (containment.epoch > 0 || cut > 0) {
             let level = containment.level.as_str();
             let epoch = containment.epoch;
             tracing::info!(device = %self.device, level, epoch, live = state.flows.len(), cut,
                 "containment of the device changed");
         }
+
         state.containment = Some(containment);
         true
     }
@@ -334,13 +362,23 @@ impl DeviceAccess {
         }
     }
 
-    /// Whether the time has not run out up to which the device may be served. Called right before
-    /// each write, so that a process that was paused notices.
+    /// Checks that this gateway's last contact with the KMS is recent enough to serve this device.
+    ///
+    /// The KMS grants the gateway a short lease, and each device has an offline allowance on top of
+    /// that. For example, if the lease ends at 10:00 and the allowance is one hour, the device is
+    /// served until 11:00. Flows call this before each write, so that a process that was paused
+    /// cannot forward after that time.
+    ///
+    /// # Errors
+    /// [`DenyReason::NoLease`] if that time has come, or if the gateway never had a lease.
     pub(super) fn check_lease(&self) -> Result<(), DenyReason> {
-        let until = self.lease.until_ns();
-        let allowance = self.allowance_ns.load(Ordering::Relaxed);
-        // A lease that was never granted counts as expired, however long the allowance.
-        if until > 0 && nanoseconds(sys::clock::boottime()) < until.saturating_add(allowance) {
+        let lease_end_ns = self.lease.until_ns();
+        let allowance_ns = self.allowance_ns.load(Ordering::Relaxed);
+        let was_ever_granted = lease_end_ns > 0;
+        let deadline_ns = lease_end_ns.saturating_add(allowance_ns);
+
+        // The boot clock cannot be set, and also runs while the machine sleeps.
+        if was_ever_granted && nanoseconds(sys::clock::boottime()) < deadline_ns {
             return Ok(());
         }
         Err(DenyReason::NoLease)
@@ -354,31 +392,44 @@ impl DeviceAccess {
         }
     }
 
-    /// The epoch that can be acknowledged now: nothing that it forbids is forwarded here any more,
-    /// nor would be after a restart.
+    /// Returns this device's current containment order if the gateway can now confirm to the KMS
+    /// that it is enforced. An order is identified by the cluster's generation and by its epoch, a
+    /// number that rises with each order.
+    ///
+    /// Returns `None` if the device is unknown, or if the order is acknowledged already, is not yet
+    /// saved on disk, or forbids a flow that has not ended yet.
     pub(super) fn acknowledgeable(&self) -> Option<(Generation, u64)> {
         let state = self.state();
         let containment = state.containment.as_ref()?;
-        let is_new =
-            containment.epoch > state.acknowledged && containment.epoch <= state.saved_epoch;
-        let ended = || {
-            state
-                .flows
-                .values()
-                .all(|live| containment.allows(&live.target.service))
-        };
-        (is_new && ended()).then_some((containment.generation, containment.epoch))
+
+        // An order that is only in memory would be forgotten if the gateway restarted.
+        let is_acknowledged = containment.epoch <= state.acknowledged;
+        let is_saved = containment.epoch <= state.saved_epoch;
+        if is_acknowledged || !is_saved {
+            return None;
+        }
+
+        // A flow that was signalled to stop stays registered until it can forward nothing more.
+        let mut flows = state.flows.values();
+        let only_allowed_flows_remain = flows.all(|live| containment.allows(&live.target.service));
+        only_allowed_flows_remain.then_some((containment.generation, containment.epoch))
     }
 
-    /// Whether this order is known, and nothing that it forbids is forwarded here any more.
+    /// Returns whether this gateway enforces the device's containment order number `epoch`: it has
+    /// received that order or a later one, and every flow that the newest order forbids has ended.
+    ///
+    /// Unlike [`Self::acknowledgeable`], this does not require that the order is saved on disk.
     pub(super) fn is_enforced(&self, epoch: u64) -> bool {
         let state = self.state();
         let Some(containment) = &state.containment else {
-            // The KMS does not know the device: its flows are cut, and none is admitted.
+            // A device that the KMS does not know gets no new flows, and its open ones were
+            // signalled to stop. That satisfies any order once they have ended.
             return state.flows.is_empty();
         };
-        let mut flows = state.flows.values();
-        containment.epoch >= epoch && flows.all(|live| containment.allows(&live.target.service))
+
+        let has_received_order = containment.epoch >= epoch;
+        let is_allowed = |live: &LiveFlow| containment.allows(&live.target.service);
+        has_received_order && state.flows.values().all(is_allowed)
     }
 
     pub(super) fn is_unacknowledged(&self) -> bool {

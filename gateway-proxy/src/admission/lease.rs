@@ -101,15 +101,27 @@ impl PendingLease {
         self.use_granted(&mut state)
     }
 
+    /// Puts the lease that the KMS granted last into effect, if this gateway has received every
+    /// change that the KMS made before granting it. The lease is the gateway's time-limited right
+    /// to forward traffic.
+    ///
+    /// For example, a lease granted at log index 7 waits while changes are known only through index
+    /// 6, since entry 7 might be an order to isolate a device.
+    ///
+    /// Returns `false` if no lease is waiting, or if the lease has to wait longer.
     fn use_granted(&self, state: &mut PendingState) -> bool {
-        let known = state.through;
-        let usable = state
-            .granted
-            .take_if(|granted| known >= Some(granted.index));
-        if let Some(granted) = usable {
-            self.lease.extend(granted.until);
-        }
-        usable.is_some()
+        let Some(known_through) = state.through else {
+            // The first table of devices has not arrived yet.
+            return false;
+        };
+
+        let is_caught_up = |granted: &mut Granted| known_through >= granted.index;
+        let Some(granted) = state.granted.take_if(is_caught_up) else {
+            return false;
+        };
+
+        self.lease.extend(granted.until);
+        true
     }
 
     /// The state, unless a later generation than this one was met.

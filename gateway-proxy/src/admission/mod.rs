@@ -280,23 +280,33 @@ impl DeviceTable {
         self.all().iter().map(|access| access.live_flows()).sum()
     }
 
-    /// Cuts the flows of devices whose time has run out, and those that policies permit at other
-    /// times alone; and counts.
+    /// Stops the flows that have lost their permission merely because time has passed, and updates
+    /// the metric of devices by containment level. The gateway calls this periodically.
+    ///
+    /// Time ends a permission in two cases: the gateway has been out of contact with the KMS for
+    /// longer than the device is allowed, or a policy permits the flow only at certain times.
     pub fn sweep(&self) {
-        let mut counts = [0_u32; LEVELS.len()];
-        // Most policies that depend on the time are the ends of orders for plain text.
-        let [all, plain] =
+        let mut devices_by_level = [0_u32; LEVELS.len()];
+
+        // Usually only the permissions for the plain-text fallback depend on the time. Then the
+        // many flows in tunnels need not be evaluated again.
+        let [has_timed_tunnel_policy, has_timed_plaintext_policy] =
             [false, true].map(|plaintext| self.0.authorizer.depends_on_time(plaintext));
+        let only_plaintext = !has_timed_tunnel_policy;
+
         for access in self.all() {
+            // A busy flow notices an expired lease at its next write. This also stops idle ones.
             access.sweep();
-            if all || plain {
-                access.reevaluate(!all);
+
+            if has_timed_tunnel_policy || has_timed_plaintext_policy {
+                access.reevaluate(only_plaintext);
             }
             if let Some(level) = access.level() {
-                counts[level as usize] += 1;
+                devices_by_level[level as usize] += 1;
             }
         }
-        for (level, count) in LEVELS.into_iter().zip(counts) {
+
+        for (level, count) in LEVELS.into_iter().zip(devices_by_level) {
             telemetry::devices(level, count);
         }
     }

@@ -48,26 +48,36 @@ impl DeviceTable {
         self.apply_to(&access, containment)
     }
 
-    /// Applies the containment of all devices of a generation whatever their revisions, and forgets
-    /// devices that are not among them; unless the table is from a later generation. Returns
-    /// whether anything has changed.
+    /// Replaces the gateway's table of devices with a complete list from the KMS, and stops the
+    /// flows that the list forbids. Returns whether anything has changed.
+    ///
+    /// `generation` rises each time the cluster is restored from a backup. A list from an earlier
+    /// generation than the table's is ignored. Otherwise the list always wins: unlike
+    /// [`Self::apply`], this does not compare the revisions of single devices.
     pub fn replace(
         &self,
         generation: Generation,
         containments: HashMap<DeviceId, ContainmentState>,
     ) -> bool {
-        let mut current = self.lock_generation();
-        if generation < *current {
+        // The lock is held to the end, so that no other update or snapshot sees a mix of lists.
+        let mut table_generation = self.lock_generation();
+        if generation < *table_generation {
             return false;
         }
-        let mut changed = std::mem::replace(&mut *current, generation) != generation;
+        let mut changed = generation != *table_generation;
+        *table_generation = generation;
+
+        // A device that the KMS no longer lists loses its open flows, and gets no new ones.
         for access in self.all() {
-            if !containments.contains_key(access.device()) && access.containment().is_some() {
+            let is_listed = containments.contains_key(access.device());
+            if !is_listed && access.containment().is_some() {
                 access.forget();
                 changed = true;
             }
         }
+
         for (device, containment) in containments {
+            // There is no entry if the table is full. That is logged, and the device is not served.
             if let Some(access) = self.find_or_make(&device) {
                 changed |= self.apply_to(&access, containment);
             }

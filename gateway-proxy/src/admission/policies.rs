@@ -111,10 +111,22 @@ impl Current {
         }
     }
 
+    /// Returns whether the policies permit the flow that `key` describes at this moment. A flow
+    /// that bypasses the tunnel in plain text needs a permission of its own.
+    ///
+    /// Permissions and denials are both cached: for the current second if a policy depends on the
+    /// time, and otherwise until the policies are replaced.
     fn permit(&self, key: DecisionKey) -> bool {
         let plaintext = key.target.plaintext;
-        let now_ms = sys::clock::wall_ms().max(self.ends.passed_ms(sys::clock::boottime()));
-        let second = if self.depends_on_time(plaintext) {
+
+        // The ends of temporary policies are also tracked on the boot clock. The time used here is
+        // never before an end that has passed, so setting the wall clock back revives no policy.
+        let wall_ms = sys::clock::wall_ms();
+        let latest_passed_end_ms = self.ends.passed_ms(sys::clock::boottime());
+        let now_ms = wall_ms.max(latest_passed_end_ms);
+
+        // `with_cache` empties the cache whenever this value changes.
+        let cache_second = if self.depends_on_time(plaintext) {
             now_ms / 1_000
         } else {
             0
@@ -124,9 +136,11 @@ impl Current {
         } else {
             &self.connect
         };
-        if let Some(permitted) = with_cache(cache, second, |all| all.get(&key).copied()) {
+        let cached = with_cache(cache, cache_second, |all| all.get(&key).copied());
+        if let Some(permitted) = cached {
             return permitted;
         }
+
         let flow = Flow {
             device: key.device.as_str(),
             gateway: key.gateway.as_deref(),
@@ -140,12 +154,13 @@ impl Current {
             self.policies.decide(&flow)
         };
         let permitted = decision.ruling == DecisionOutcome::Allowed;
-        with_cache(cache, second, |all| {
-            // A full memory forgets everything: simpler than choosing, and rare.
-            if all.len() == DECISIONS_MAX {
-                all.clear();
+
+        with_cache(cache, cache_second, |decisions| {
+            // A full cache is rare, and emptying it is simpler than choosing entries to evict.
+            if decisions.len() == DECISIONS_MAX {
+                decisions.clear();
             }
-            all.insert(key, permitted);
+            decisions.insert(key, permitted);
         });
         permitted
     }

@@ -174,12 +174,15 @@ impl FlowResult {
         }
     }
 
-    /// Ends our local connection. It is reset, as a broken connection would be, unless the flow has
-    /// finished; or unless both its streams had ended when the tunnel was lost: its peer has
-    /// received everything then, and a reset could only discard it.
+    /// Ends `local`, this gateway's connection to the device or the server, after its flow is over.
+    ///
+    /// The connection is closed cleanly only if both of its streams are complete. Otherwise it is
+    /// reset, so that the application cannot take a truncated message for a whole one.
     pub fn end(&self, local: LocalConnection) {
-        let is_whole = match self.ending {
+        let is_complete = match self.ending {
             FlowEnd::Finished => true,
+            // If both streams had ended before the tunnel was lost, every byte has been written to
+            // the socket. A reset could only discard bytes that the application has yet to read.
             FlowEnd::TunnelLost(_) => self.local_finished,
             FlowEnd::Rejected { .. }
             | FlowEnd::LocalLost(_)
@@ -188,7 +191,9 @@ impl FlowResult {
             | FlowEnd::NoAnswer
             | FlowEnd::Revoked(_) => false,
         };
-        if is_whole && let Err(error) = local.close() {
+
+        // A `LocalConnection` that is dropped without `close` sends a reset.
+        if is_complete && let Err(error) = local.close() {
             tracing::warn!(%error, "a finished connection was reset");
         }
     }

@@ -324,28 +324,41 @@ impl Flow<'_> {
         ending
     }
 
-    /// Moves what can be moved. An ending is an `Err`, so that `?` ends the flow.
+    /// Moves bytes in both directions without blocking: first inbound, from the tunnel to the local
+    /// connection (the device's or the server's), then outbound, from there into the tunnel.
+    ///
+    /// Returns `Again` if a direction stopped only to let other tasks run, and `Waits` if both wait
+    /// for an event. Every end of the flow is an `Err`, even the successful [`FlowEnd::Finished`],
+    /// so that callers can use `?`.
     fn poll(&mut self, context: &mut Context<'_>) -> Result<CopyState, FlowEnd> {
         let inbound = match self.poll_inbound(context, ReadMode::WhenReady) {
             Err(FlowEnd::LocalLost(error)) => {
                 self.note_reset(&error);
-                // Whatever the tunnel says of it: the local connection is lost.
+
+                // Bytes that the local peer sent before its reset are still forwarded. A failure of
+                // that is ignored, since the lost local connection is why the flow ends.
                 drop(self.drain_received(context, Self::poll_outbound));
                 return Err(FlowEnd::LocalLost(error));
             }
             other => other?,
         };
+
+        // These two may queue a ping or a delivery receipt for the other gateway.
         self.poll_heartbeat(context)?;
         self.poll_receipt(context)?;
-        // After everything that may have queued a frame, which this sends.
+
+        // The outbound direction comes last, because it also sends the frames queued above.
         let outbound = match self.poll_outbound(context, ReadMode::WhenReady) {
             Err(FlowEnd::TunnelLost(lost)) => return Err(self.tunnel_lost(context, lost)),
             other => other?,
         };
+
         if self.is_finished()? {
             return Err(FlowEnd::Finished);
         }
-        Ok(if [inbound, outbound].contains(&CopyState::Again) {
+
+        let has_more_to_move = inbound == CopyState::Again || outbound == CopyState::Again;
+        Ok(if has_more_to_move {
             CopyState::Again
         } else {
             CopyState::Waits

@@ -94,68 +94,93 @@ impl ReceiveHalf {
 }
 
 impl Flow<'_> {
+    /// Forwards bytes from the tunnel to the local connection (the device's at an edge gateway, the
+    /// server's at a core) without blocking, and acts on the other gateway's control frames.
+    ///
+    /// Returns `Waits` if nothing more can be done now. Returns `Again` after a limited amount of
+    /// work, so that a large transfer does not delay the other flows of its thread; the caller must
+    /// then poll again. An `Err` says why the flow cannot continue on this tunnel.
     pub(super) fn poll_inbound(
         &mut self,
         context: &mut Context<'_>,
         mode: ReadMode,
     ) -> Result<CopyState, FlowEnd> {
         let delivered_before = self.inbound.delivered;
+
         for _ in 0..POLL_STEPS_MAX {
+            // The other gateway may have accepted or rejected the flow, or confirmed a delivery.
             self.check_answer()?;
             self.check_delivered()?;
+
+            // Data is written before the ending that follows it. An abort does not wait for a local
+            // connection that is full, whereas a FIN waits until every byte is written.
             let mut written = self.write_local(context)?;
-            // After the bytes before it, as far as the local connection takes them at once.
             self.check_abort()?;
             if written.is_ready() {
                 written = self.pass_fin(context)?;
             }
-            // The next frames, if there are any, belong to the next flow.
-            let over = self.inbound.reported_end && self.is_acknowledged();
-            if over || !self.may_read_on(context, written, mode) {
+
+            // Once both directions have ended, further frames belong to the tunnel's next flow.
+            let both_directions_ended = self.inbound.reported_end && self.is_acknowledged();
+            if both_directions_ended || !self.may_read_on(context, written, mode) {
                 return Ok(CopyState::Waits);
             }
+
             match self.tunnel.poll_fill(context, mode) {
                 Poll::Pending => return Ok(CopyState::Waits),
                 Poll::Ready(Err(error)) => return Err(FlowEnd::TunnelLost(error)),
                 Poll::Ready(Ok(())) => {}
             }
-            if self.inbound.delivered - delivered_before >= TURN_BYTES {
+
+            let has_used_its_turn = self.inbound.delivered - delivered_before >= TURN_BYTES;
+            if has_used_its_turn {
                 break;
             }
         }
         Ok(CopyState::Again)
     }
 
-    /// Whether the tunnel is read while something waits for the local connection. Where the peer
-    /// buffers nothing it is not: that is the back-pressure. Otherwise no more can come than the
-    /// peer buffers, and the other direction may need what comes after it.
+    /// Returns whether more may be read from the tunnel now. `written` is `Pending` if bytes from
+    /// an earlier read still wait to be written to the local connection.
+    ///
+    /// Also sets `inbound.is_paused` to whether reading stops for lack of buffer space or of space
+    /// in the archive.
     fn may_read_on(
         &mut self,
         context: &mut Context<'_>,
         written: Poll<()>,
         mode: ReadMode,
     ) -> bool {
-        // Of a lost tunnel each read is forwarded before the next one: nothing waits.
-        let is_passed = mode == ReadMode::Now && written.is_ready();
-        if self.inbound.ahead_max == 0 {
+        // `ReadMode::Now` drains a lost tunnel, and forwards each read before the next one.
+        let needs_no_buffer = mode == ReadMode::Now && written.is_ready();
+
+        // Without a replay buffer, nothing but TCP limits how much the other gateway sends. So the
+        // tunnel is not read until the earlier bytes are written.
+        let peer_has_replay_buffer = self.inbound.ahead_max > 0;
+        if !peer_has_replay_buffer {
             if written.is_pending() {
                 self.inbound.is_paused = self.inbound.is_held;
                 return false;
             }
-            let has_capacity = self.inbound.poll_capacity(context).is_ready();
-            self.inbound.is_paused = !(has_capacity && (is_passed || self.may_wait()));
-            return !self.inbound.is_paused;
+
+            let archive_has_space = self.inbound.poll_capacity(context).is_ready();
+            let may_read = archive_has_space && (needs_no_buffer || self.can_buffer_another_read());
+            self.inbound.is_paused = !may_read;
+            return may_read;
         }
-        self.inbound.is_paused = !is_passed && !self.may_wait();
+
+        // The other gateway sends no further ahead than its replay buffer holds. Reading goes on
+        // even while bytes wait, because the outbound direction needs the receipts behind them.
+        self.inbound.is_paused = !needs_no_buffer && !self.can_buffer_another_read();
         if self.inbound.is_paused {
-            // Reports of the peer are not read either: neither direction may wait for the other.
+            // Without receipts our own replay buffer would fill and block the outbound direction.
             self.outbound.replay.disable();
         }
         !self.inbound.is_paused
     }
 
-    /// Whether one more read may have to wait for the local connection.
-    fn may_wait(&mut self) -> bool {
+    /// Whether there is space for one more read of the tunnel to wait for the local connection.
+    fn can_buffer_another_read(&mut self) -> bool {
         let waiting = self.hold_inbound();
         let is_short = self.inbound.memory.available() < TUNNEL_READ_BYTES;
         self.is_short |= is_short;
@@ -207,35 +232,53 @@ impl Flow<'_> {
         }
     }
 
-    /// Writes what waits for the local connection, whether the tap has room or not.
+    /// Writes the bytes that were received from the tunnel to the local connection (the device's or
+    /// the server's), and copies each written part to the archive's tap. This function does not
+    /// wait for space in the archive; callers that must do so check first.
+    ///
+    /// Returns `Ready` when no bytes are left, and `Pending` when the connection takes no more now.
+    ///
+    /// # Errors
+    /// The device may no longer communicate, or the local connection has failed.
     pub(super) fn write_waiting(&mut self, context: &mut Context<'_>) -> Result<Poll<()>, FlowEnd> {
         let Some(flow) = self.tunnel.inbox.flow() else {
             return Ok(Poll::Ready(()));
         };
+
         while !flow.data.is_empty() {
+            // This is checked before every write, so that containment also stops buffered bytes.
             self.guard.check().map_err(FlowEnd::Revoked)?;
+
+            // A byte that its sender marked as TCP urgent data needs a write of its own.
             let waiting = flow.data.filled();
-            let before = flow
+            let bytes_before_urgent = flow
                 .urgent
                 .map(|at| at.saturating_sub(self.inbound.delivered));
-            let sent = match before {
+            let sent = match bytes_before_urgent {
                 Some(0) => self.local.poll_send_urgent(context, waiting[0]),
                 Some(1..) | None => {
-                    let up_to = before.map_or(waiting.len(), |it| waiting.len().min(it as usize));
+                    let up_to = bytes_before_urgent
+                        .map_or(waiting.len(), |it| waiting.len().min(it as usize));
                     self.local.poll_send(context, &waiting[..up_to])
                 }
             };
+
             match sent {
                 Poll::Pending => return Ok(Poll::Pending),
                 Poll::Ready(Err(error)) => return Err(FlowEnd::LocalLost(error)),
                 Poll::Ready(Ok(count)) => {
-                    flow.urgent = flow.urgent.filter(|_| before != Some(0));
+                    let was_urgent_byte = bytes_before_urgent == Some(0);
+                    if was_urgent_byte {
+                        flow.urgent = None;
+                    }
+
                     self.inbound.tap.record(&flow.data.filled()[..count]);
                     self.inbound.delivered += count as u64;
                     flow.data.consume(count);
                 }
             }
         }
+
         flow.data.release_if_empty();
         Ok(Poll::Ready(()))
     }

@@ -73,6 +73,12 @@ impl SendHalf {
 }
 
 impl Flow<'_> {
+    /// Forwards bytes from the local connection (the device's at an edge gateway, the server's at a
+    /// core) into the tunnel, without blocking.
+    ///
+    /// Returns `Waits` if nothing more can be done now. Returns `Again` after a limited amount of
+    /// work, so that a large transfer does not delay the other flows of its thread; the caller must
+    /// then poll again. An `Err` says why the flow cannot continue on this tunnel.
     pub(super) fn poll_outbound(
         &mut self,
         context: &mut Context<'_>,
@@ -80,24 +86,35 @@ impl Flow<'_> {
     ) -> Result<CopyState, FlowEnd> {
         self.outbound.is_held = false;
         let sent_before = self.outbound.sent();
+
         for _ in 0..POLL_STEPS_MAX {
-            // Nothing is read while something waits to be sent: that is the back-pressure.
-            if !self.tunnel.is_flushed() && self.flush(context)?.is_pending() {
+            // Nothing is read while earlier bytes wait to be sent, so TCP slows the sender down.
+            let is_tunnel_full = !self.tunnel.is_flushed() && self.flush(context)?.is_pending();
+            if is_tunnel_full {
                 return Ok(CopyState::Waits);
             }
+
+            // Either the local stream has ended, or the core has yet to accept a flow whose bytes
+            // must stay unread in case it has to be offered elsewhere.
             if self.outbound.ended || self.holds_back() {
                 return Ok(CopyState::Waits);
             }
-            if self.outbound.tap.poll_ready(context).is_pending() {
+
+            // With the fail mode `stop`, traffic waits while the archive cannot store its copy.
+            let waits_for_archive = self.outbound.tap.poll_ready(context).is_pending();
+            if waits_for_archive {
                 self.outbound.is_held = true;
                 return Ok(CopyState::Waits);
             }
+
             match self.read_local(context, mode) {
                 Poll::Pending => return Ok(CopyState::Waits),
                 Poll::Ready(Err(ending)) => return Err(ending),
                 Poll::Ready(Ok(())) => {}
             }
-            if self.outbound.sent() - sent_before >= TURN_BYTES {
+
+            let has_used_its_turn = self.outbound.sent() - sent_before >= TURN_BYTES;
+            if has_used_its_turn {
                 break;
             }
         }
@@ -123,56 +140,70 @@ impl Flow<'_> {
         Ok(Poll::Ready(()))
     }
 
+    /// Reads once from the local connection (the device's or the server's), sends the bytes into
+    /// the tunnel, and copies them to the archive's tap. The end of the stream is sent as a FIN
+    /// frame.
+    ///
+    /// `Ready(Ok)` means that the bytes were read and are sent or queued. `Pending` means that
+    /// nothing was read: no data has arrived, there is no space to buffer it, or the archive delays
+    /// it. `ReadMode::Now` is for draining a connection that was reset.
     fn read_local(
         &mut self,
         context: &mut Context<'_>,
         mode: ReadMode,
     ) -> Poll<Result<(), FlowEnd>> {
-        let memory = match mode {
+        let memory_available = match mode {
             ReadMode::WhenReady => self.may_hold(),
-            // Of a local connection that is lost each read is sent before the next one.
+            // Draining must not wait for memory. Each read is sent before the next one is made.
             ReadMode::Now => self.may_hold().max(READ_SIZES[0]),
         };
-        let capacity = self.outbound.replay.capacity().min(memory);
+
+        // Sent bytes stay in the replay buffer until the other gateway has delivered them, so that
+        // they can be sent again on another tunnel.
+        let capacity = self.outbound.replay.capacity().min(memory_available);
         if capacity == 0 {
             // The peer's next ACK wakes the flow, and so does the timer for memory.
             return Poll::Pending;
         }
+
+        // The archive may delay a server's reply until the message that it answers is on disk.
         let local = &mut self.local;
-        let mut has_come = true;
-        let mut come_in = |context: &mut Context<'_>| {
+        let mut has_unread = true;
+        let mut poll_unread = |context: &mut Context<'_>| {
             let unread = local.poll_unread(context, mode);
-            has_come = unread.is_ready();
+            has_unread = unread.is_ready();
             unread
         };
-        let most = match self.outbound.tap.poll_reply(context, &mut come_in) {
-            Poll::Ready(Ok(most)) => most.min(capacity),
+        let limit = match self.outbound.tap.poll_reply(context, &mut poll_unread) {
+            Poll::Ready(Ok(limit)) => limit.min(capacity),
             Poll::Ready(Err(error)) => return Poll::Ready(Err(self.unreadable(error))),
             Poll::Pending => {
-                self.outbound.is_held = has_come;
+                self.outbound.is_held = has_unread;
                 return Poll::Pending;
             }
         };
+
         buffers::with_plain(|buffer| {
             let read = &mut buffer[..self.outbound.read_size.bytes()];
-            let count = match poll_receive_blocks(&mut self.local, context, read, most, mode) {
+            let count = match poll_receive_blocks(&mut self.local, context, read, limit, mode) {
                 Poll::Pending => return Poll::Pending,
                 Poll::Ready(Err(error)) => return Poll::Ready(Err(self.unreadable(error))),
-                // The error that would come now was already returned to the other direction.
+                // This is no clean end: the kernel reports a reset once, and a write has got it.
                 Poll::Ready(Ok(0)) if self.local_reset => {
                     let error = io::ErrorKind::ConnectionReset.into();
                     return Poll::Ready(Err(FlowEnd::LocalLost(error)));
                 }
                 Poll::Ready(Ok(count)) => count,
             };
+
             let queued = if count == 0 {
                 self.queue_fin()
             } else {
-                // Whether or not the mark could be sent: what was read is buffered for the next
-                // tunnel.
+                // The data must reach the replay buffer even if TCP's urgent mark cannot be sent.
                 let marked = self.mark_urgent();
                 self.queue_data(buffer, count, capacity).and(marked)
             };
+
             // One read, one write, so that nothing waits for a timer; what the tunnel does not take
             // now is sent when it can be.
             let sent = match queued {
@@ -182,7 +213,9 @@ impl Flow<'_> {
             if let Err(ending @ FlowEnd::Revoked(_)) = sent {
                 return Poll::Ready(Err(ending));
             }
-            // Also where the tunnel is lost: what it has not taken is sent over the next one.
+
+            // The bytes are archived even if the tunnel is lost, since the next tunnel will send
+            // them. They are left out only above, where the device may no longer communicate.
             each_block(buffer, count, |block, length| {
                 self.outbound
                     .tap

@@ -89,12 +89,18 @@ pub(crate) struct Recording<'a> {
 /// several times, for as long as the flow lasts.
 pub(crate) type Connected = Result<Box<LocalConnection>, Box<ConnectError>>;
 
-/// Serves a flow to its end, over the connection that was made for it.
+/// Accepts a flow that the other gateway has opened, and forwards it until it ends.
+///
+/// `connected` is the result of connecting to the flow's destination: a server at a core gateway, a
+/// device at an edge. `next_tunnel` supplies a replacement if the tunnel is lost. A flow that broke
+/// off, even while connecting, is an `Ok` whose report says how it ended.
 ///
 /// # Errors
-/// The flow is rejected: there is no such connection.
+/// The destination was not reached. The error contains the tunnel, on which the caller must send
+/// the rejection.
 pub(crate) async fn serve_opened(
-    // The first argument: dropped last, also when the task is dropped.
+    // The first argument is dropped last, also when the task is cancelled. So a containment order
+    // is confirmed to the KMS only after the flow's connections are closed.
     admitted: AdmittedFlow,
     mut opened: Box<OpenedFlow>,
     connected: Connected,
@@ -114,7 +120,10 @@ pub(crate) async fn serve_opened(
                 replay_kib: opened.open.replay_kib,
                 next_tunnel,
             };
+
             let report = forward(parts, record, recording).await;
+
+            // This closes the connection if its streams are complete, and resets it otherwise.
             report.end(*local);
             report
         }
@@ -128,6 +137,9 @@ pub(crate) async fn serve_opened(
             }
         },
     };
+
+    // The flow no longer counts against the limits. Its guard lives on until the caller has
+    // released or reset the tunnel.
     drop(admitted.permit);
     Ok(FinishedFlow {
         tunnel: opened.tunnel,
@@ -136,7 +148,10 @@ pub(crate) async fn serve_opened(
     })
 }
 
-/// Forwards an open flow to its end. The registry, metrics and the archive follow it.
+/// Forwards an accepted flow in both directions until it ends, and returns how it ended.
+///
+/// Meanwhile the flow is listed among the gateway's open flows and counted in the metrics. Its
+/// bytes are copied to `recording.taps`, which is the archive at a core gateway that has one.
 pub(crate) async fn forward(
     parts: FlowParts<'_>,
     record: FlowRecord,
@@ -144,15 +159,22 @@ pub(crate) async fn forward(
 ) -> FlowResult {
     let taps = recording.taps.flow_opened(record.info());
     let taps = record.open(taps, recording.core);
-    let mut closed = CloseOnDrop {
+
+    // The archive must learn of the flow's end even if this task is cancelled. The flow then counts
+    // as incomplete.
+    let mut close_in_archive = CloseOnDrop {
         taps: recording.taps,
         info: record.info(),
         complete: false,
     };
+
     let gauge = OpenFlowGauge::new();
     let report = flow::run_answered(parts, taps, recording.side).await;
-    closed.complete = matches!(report.ending, FlowEnd::Finished);
-    drop(closed);
+
+    // A flow is complete only if both directions ended with a FIN and were delivered.
+    close_in_archive.complete = matches!(report.ending, FlowEnd::Finished);
+    drop(close_in_archive);
+
     gauge.ended(&report);
     record.end(&report);
     report
@@ -346,30 +368,40 @@ async fn tunnel_reset(tunnel: &mut Tunnel) -> TunnelError {
         .into()
 }
 
-/// Connects.
+/// Connects to a flow's destination, and makes the connection ready for the flow's first byte.
+///
+/// For TCP this includes sending `target.header` (a PROXY protocol header, or nothing) and then, if
+/// configured, a TLS handshake. `target.limit` is the timeout for all steps together.
 ///
 /// # Errors
-/// The service was not reached in time.
+/// The destination leads back to the same route, refuses the connection, is not reached in time, or
+/// fails the TLS handshake. The failure has a reason for the other gateway and a text for people.
 pub(crate) async fn connect(target: ConnectTarget<'_>) -> Result<LocalConnection, ConnectFailure> {
-    let connected = async {
+    let connecting = async {
+        // In a loop each connection would cause another one, until a limit is exhausted.
         if target.loop_check == LoopCheck::Loop {
             let error = io::Error::other("it leads back to a listener of the same route");
             return Err((RejectReason::RouteLoop, error));
         }
+
         let local = connect_any(&target).await.map_err(not_reached)?;
         if local.is_udp() {
             return Ok(local);
         }
+
+        // A server expects the PROXY header unencrypted, before the TLS handshake.
         let mut local = local.with(target.options);
         let written = local.stream().write_all(&target.header).await;
         written.map_err(not_reached)?;
+
         if let Some(service) = &target.tls {
             let secured = secure(&mut local, service, target.address).await;
             secured.map_err(|error| (RejectReason::UpstreamTls, error))?;
         }
         Ok(local)
     };
-    let connected = tokio::time::timeout(target.limit, connected).await;
+
+    let connected = tokio::time::timeout(target.limit, connecting).await;
     let connected = connected.unwrap_or_else(|_| Err(not_reached(io::ErrorKind::TimedOut.into())));
     connected.map_err(|(reason, error)| ConnectFailure {
         reason,
