@@ -73,10 +73,16 @@ impl DeletionLog {
         })
     }
 
-    /// Deletes a segment, unless a device in it is held; whether it did.
+    /// Deletes the archive file (segment) number `sequence` with its index, its signature and its
+    /// side-car, the file of its wrapped keys. Returns `false`, and deletes nothing, if a legal
+    /// hold may cover data in the segment. The caller has checked that the segment has expired.
+    ///
+    /// The deletion is recorded on disk before any file is removed, so that even after a crash a
+    /// deleted segment can be distinguished from a lost one. Tests simulate crashes in `reached`.
     ///
     /// # Errors
-    /// What the file system answers. The records must then be opened again.
+    /// The holds are locked or unreadable, or the file system fails. The caller must then discard
+    /// this log and open it again.
     pub(super) fn delete(
         &mut self,
         sequence: u64,
@@ -84,17 +90,21 @@ impl DeletionLog {
         now_ms: u64,
         mut reached: impl FnMut(CrashPoint) -> io::Result<()>,
     ) -> io::Result<bool> {
-        // No hold can be ordered between the check and the deletion.
+        // The lock lasts to the end, so no hold can be added between the check and the deletion.
         let _lock = HoldLock::take(&self.dir)?;
-        let held = holds(&self.dir).map_err(io::Error::other)?;
-        if is_held(summary, &held) {
+        let held_devices = holds(&self.dir).map_err(io::Error::other)?;
+        if is_held(summary, &held_devices) {
             return Ok(false);
         }
-        if !self.left.contains(&sequence) {
+
+        // An interrupted attempt may have recorded this deletion already.
+        let is_recorded = self.left.contains(&sequence);
+        if !is_recorded {
             // The ledger first: a deletion record without a ledger entry is treated as forged.
             let event = LedgerEvent::Deleted;
             self.book.append(event, sequence, summary)?;
             reached(CrashPoint::Entered)?;
+
             let deletion = Deletion {
                 sequence,
                 deleted_ms: now_ms,
@@ -105,12 +115,15 @@ impl DeletionLog {
             self.file.write_all_at(&record, self.length)?;
             reached(CrashPoint::Written)?;
             sys::durable::sync(&self.file)?;
+
             self.length += record.len() as u64;
             reserve(&self.file, self.length);
             self.left.insert(sequence);
         }
         reached(CrashPoint::Recorded)?;
-        // The segment first: without it, the other files are leftovers.
+
+        // The segment is removed first. After a crash, `open` then recognizes the other files as
+        // leftovers and removes them.
         remove(&self.dir.join(segment_name(sequence)))?;
         reached(CrashPoint::SegmentRemoved)?;
         remove(&self.dir.join(index_name(sequence)))?;
@@ -118,17 +131,28 @@ impl DeletionLog {
         reached(CrashPoint::IndexRemoved)?;
         remove(&self.dir.join(side_car_name(sequence)))?;
         reached(CrashPoint::SideCarRemoved)?;
+
         sys::file::sync_dir(&self.dir)?;
         self.left.remove(&sequence);
         Ok(true)
     }
 }
 
-/// Whether anything of a held device is in a segment, or may be.
+/// Returns whether a legal hold forbids deleting the archive file that `summary` describes. `held`
+/// has the devices that are under a hold, by id.
+///
+/// One held device protects the whole file. If it is not known whose data the file has, as after
+/// damage, a hold on any device protects it.
 pub(crate) fn is_held(summary: &Summary, held: &BTreeMap<String, HoldOrder>) -> bool {
-    let named = |device: &str| !device.is_empty() && !held.contains_key(device);
-    let free = summary.devices.iter().all(|share| named(&share.device));
-    !held.is_empty() && (summary.devices.is_empty() || !free)
+    if held.is_empty() {
+        return false;
+    }
+
+    // An empty id stands for data whose device could not be determined.
+    let may_be_held = |device: &str| device.is_empty() || held.contains_key(device);
+    let names_no_device = summary.devices.is_empty();
+    let mut shares = summary.devices.iter();
+    names_no_device || shares.any(|share| may_be_held(&share.device))
 }
 
 /// Removes leftovers of deleted segments; returns the recorded segments that still exist.

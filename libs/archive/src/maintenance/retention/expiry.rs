@@ -52,8 +52,16 @@ impl ExpirySearch {
         self.requested.iter().any(exists)
     }
 
-    /// The segments to delete, sorted by number; none while the clock is wrong. `catalog` has all
-    /// that are closed in `open`. Those that wait for confirmed time are counted in `postponed`.
+    /// Returns the numbers of the archive files (segments) whose retention period has ended, in
+    /// ascending order. Legal holds are not checked here. The list is empty while the wall clock
+    /// seems wrong. `catalog` must contain every segment that `open` shows as closed.
+    ///
+    /// Segments are numbered within series, and the newest segment of a series is never returned,
+    /// because it records the last number used. Where that blocks an expiry, this function asks the
+    /// writer to begin a successor, so that a later search can return the segment.
+    ///
+    /// `postponed` is set to the number of segments that seem expired only because of a jump of the
+    /// clock that is not confirmed. Those are not returned either.
     pub(super) fn run(
         &mut self,
         catalog: &SegmentCatalog,
@@ -67,6 +75,7 @@ impl ExpirySearch {
         let mut successors = Vec::new();
 
         for newest in catalog.newest(clock.now_ms) {
+            // The catalog has only closed segments. If an open one follows, that is the newest.
             let successor = open.first_open(Series::of(newest.sequence));
             if self.segments.has(successor)? {
                 continue;
@@ -76,12 +85,15 @@ impl ExpirySearch {
             }
 
             expired.retain(|sequence| *sequence != newest.sequence);
+
+            // An empty newest segment would stay anyway, so it is not reported as postponed.
             if newest.is_empty {
                 unconfirmed.retain(|sequence| *sequence != newest.sequence);
             }
         }
         report_postponed(postponed, unconfirmed.len() as u64);
 
+        // A deletion cannot be undone, so the clock is checked before anything follows from it.
         let has_work = !expired.is_empty() || !successors.is_empty();
         let clock_is_wrong = has_work && !(self.clock_is_right)(clock.now_ms);
         self.report_clock(clock_is_wrong);

@@ -93,11 +93,15 @@ impl SeriesCatalog {
         })
     }
 
-    /// The segments whose date and retention pass a test, oldest first.
+    /// Returns the numbers of this series' archive files (segments) for which `test(date_ms,
+    /// retention_ms)` is true, oldest first. Callers use this to find expired ones.
     ///
-    /// An object expires with its end, so a segment is as old as the last one in which there is
-    /// more of its objects. An object that nothing was added to for so long counts as ended,
-    /// although its flow is open.
+    /// An archived object, such as a DICOM image, can span segments and is unreadable without its
+    /// beginning. So if an object begins in segment 4 and ends in segment 6, segment 4 is tested
+    /// with the date of segment 6. An unfinished object counts up to where it last grew.
+    ///
+    /// A segment is never returned if it is retained for ever, has no plausible date, or may have a
+    /// part of an object that is still growing.
     pub(super) fn select(&self, now_ms: u64, test: impl Fn(u64, u64) -> bool) -> Vec<u64> {
         let dated: Vec<(u64, Option<u64>)> = self
             .segments
@@ -105,37 +109,49 @@ impl SeriesCatalog {
             .copied()
             .zip(self.dated(now_ms))
             .collect();
-        let is_over = |sequence: u64, entry: &SeriesEntry| {
-            // Of the segments up to there those that are gone had expired: the last one left
-            // counts.
+
+        let is_selected = |sequence: u64, entry: &SeriesEntry| {
+            // `entry.until` is the last segment with more of this one's objects. If that was
+            // deleted it had expired, and the last remaining segment before it supplies the date.
             let end = dated.partition_point(|(it, _)| *it <= entry.until);
             let last_ms = dated[..end].last().and_then(|(_, last_ms)| *last_ms);
             let period = last_ms.zip(entry.retention_ms);
-            // What grew in the newest one may continue in the open one.
+
+            // An object that grew in the newest closed segment may continue in the open one.
             let is_growing = self.growing_from.is_some_and(|from| from <= sequence);
             !is_growing && period.is_some_and(|(last_ms, retention_ms)| test(last_ms, retention_ms))
         };
-        let expired = self
+
+        let selected = self
             .segments
             .iter()
-            .filter(|(sequence, entry)| is_over(**sequence, entry));
-        expired.map(|(sequence, _)| *sequence).collect()
+            .filter(|(sequence, entry)| is_selected(**sequence, entry));
+        selected.map(|(sequence, _)| *sequence).collect()
     }
 
-    /// When each segment was written last. Dates of a wrong clock are ignored: a segment that seems
-    /// older than the one before, or is dated in the future, is as old as the next one with a right
-    /// date; `None` where there is none yet.
+    /// Returns the time from which the age of each archive file (segment) of this series is
+    /// counted, in the order of their numbers. Normally that is the time of its last entry.
+    ///
+    /// A segment written under a wrong clock must not expire early, so it gets the time at which
+    /// the next plausibly dated segment began. For example, a segment dated 1970 between one of
+    /// Monday and one begun on Wednesday counts as Wednesday's. Its date is `None` while no
+    /// plausible segment follows, and it cannot expire until one does.
     fn dated(&self, now_ms: u64) -> Vec<Option<u64>> {
-        let mut before_ms = EARLIEST_MS;
+        // The first pass collects the plausible pairs of beginning and last entry.
+        let mut latest_plausible_ms = EARLIEST_MS;
         let mut dates: Vec<Option<(u64, u64)>> = Vec::with_capacity(self.segments.len());
         for entry in self.segments.values() {
-            let is_right = entry.begun_ms.saturating_add(SLACK_MS) >= before_ms
-                && entry.last_ms.max(entry.begun_ms) <= now_ms;
-            dates.push(is_right.then_some((entry.begun_ms, entry.last_ms)));
-            if is_right {
-                before_ms = before_ms.max(entry.last_ms);
+            let is_in_order = entry.begun_ms.saturating_add(SLACK_MS) >= latest_plausible_ms;
+            let is_in_future = entry.last_ms.max(entry.begun_ms) > now_ms;
+            let is_plausible = is_in_order && !is_in_future;
+
+            dates.push(is_plausible.then_some((entry.begun_ms, entry.last_ms)));
+            if is_plausible {
+                latest_plausible_ms = latest_plausible_ms.max(entry.last_ms);
             }
         }
+
+        // The second pass goes from newest to oldest, and fills in the missing dates.
         let mut next_begun = None;
         for date in dates.iter_mut().rev() {
             match date {
@@ -143,6 +159,7 @@ impl SeriesCatalog {
                 None => *date = next_begun.map(|begun| (begun, begun)),
             }
         }
+
         let last = |date: Option<(u64, u64)>| date.map(|(_, last)| last);
         dates.into_iter().map(last).collect()
     }
@@ -154,17 +171,25 @@ pub(super) fn is_unknown(summary: &Summary) -> bool {
     summary.devices.is_empty() || named.any(str::is_empty)
 }
 
-/// The retention of a segment: the longest of the devices in it, whatever its series.
+/// Returns how long the archive file that `summary` describes must be retained, in milliseconds.
+/// `None` means for ever.
+///
+/// A file is deleted as a whole, so the longest period of any device in it applies. For example,
+/// data of a 30-day device stays for a year if it shares a file with data of a one-year device.
 fn retention_ms(summary: &Summary, rules: &RetentionRules) -> Option<u64> {
-    let of = |device: &str| rules.of(device).period;
-    let longest = if is_unknown(summary) {
-        let all = rules.devices.keys().map(|device| of(device));
-        all.chain([rules.others.period]).collect::<Option<Vec<_>>>()
+    let period_of = |device: &str| rules.of(device).period;
+
+    // A device without a period is retained for ever, and turns the whole list into `None`.
+    let periods: Option<Vec<_>> = if is_unknown(summary) {
+        // The file may have data of any device, so every rule counts, including the default.
+        let configured = rules.devices.keys().map(|device| period_of(device));
+        configured.chain([rules.others.period]).collect()
     } else {
         let devices = summary.devices.iter();
-        devices.map(|share| of(&share.device)).collect()
+        devices.map(|share| period_of(&share.device)).collect()
     };
-    let longest = longest?.into_iter().max()?;
+
+    let longest = periods?.into_iter().max()?;
     u64::try_from(longest.as_millis()).ok()
 }
 

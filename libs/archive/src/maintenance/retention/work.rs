@@ -138,19 +138,28 @@ impl RetentionWorker {
         result.unwrap_or(false)
     }
 
+    /// Does one small step of maintenance on the archive's files, which are called segments. `open`
+    /// names those that are still being written. Returns `true` if more work is ready at once.
+    ///
+    /// Adding closed segments to the in-memory catalog comes first. Only when the catalog is
+    /// complete are expired segments deleted and the used capacity reported. Along the way, closed
+    /// segments are signed and entered into the ledger, the hash-chained list of all segments.
     fn try_step(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
         if let Some(sequence) = self.indexer.next_closed(&self.segments, open)? {
             self.add_closed(sequence)?;
-            // Only expiry and capacities need the whole catalog. The ledger is not opened here: if
+
+            // Entering and signing need no complete catalog. But the ledger is not opened here: if
             // that fails, it would fail again for each segment of many years.
-            if self.deletion_log.is_some() {
+            let is_ledger_open = self.deletion_log.is_some();
+            if is_ledger_open {
                 self.enter_next()?;
                 self.sign_next();
             }
             return Ok(true);
         }
 
-        let follows = self.indexer.follow(self.segments.dir());
+        let has_more_to_index = self.indexer.follow(self.segments.dir());
+
         // A segment is entered as closed before it is entered as deleted. But only a deletion frees
         // space on a full disk: it does not wait for an entry that fails.
         let entered = self.enter_next();
@@ -160,8 +169,11 @@ impl RetentionWorker {
         };
         self.report_capacity(open)?;
 
-        let more = expired? | entered?;
-        Ok(self.sign_next() || more || follows)
+        // Errors are returned only now, so that a full archive is reported in spite of them.
+        let has_more_to_delete = expired?;
+        let has_more_to_enter = entered?;
+        let has_more_to_sign = self.sign_next();
+        Ok(has_more_to_sign || has_more_to_delete || has_more_to_enter || has_more_to_index)
     }
 
     /// Indexes a closed segment, and adds it to the catalog.
@@ -292,35 +304,46 @@ impl RetentionWorker {
         done
     }
 
-    /// Deletes one expired segment; returns whether there may be more. One at a time, so that an
-    /// order to hold a device, or the end of the process, does not wait for long.
+    /// Deletes the next archive file (segment) whose retention period has ended, unless a legal
+    /// hold protects it. If none is queued and a search is due, this first searches for such
+    /// segments. Returns `true` if further segments are queued.
+    ///
+    /// Each call handles at most one segment, so that neither a new legal hold nor a shutdown has
+    /// to wait for long.
     fn expire_next(&mut self, open: &OpenSegments, now_ms: u64) -> io::Result<bool> {
         if self.expired.is_empty() {
+            // The newest segment of a series is never deleted. Once the writer has begun the
+            // successor that the last search requested, it is worth searching ahead of time.
             let now = sys::clock::monotonic();
             let is_due = self.next_expiry.is_none_or(|next| next <= now);
             if !is_due && !self.search.has_new_successor() {
                 return Ok(false);
             }
+
             self.next_expiry = Some(now + self.expiry_pause);
             self.find_evicted()?;
             self.expired = self.find_expired(open, now_ms)?;
             self.held = 0;
         }
-        // Also where nothing has expired: this removes leftovers of earlier deletions.
+
+        // The log is opened even if nothing has expired, because opening it removes the files that
+        // an interrupted deletion left. After an error it is not put back, and so is opened again.
         let mut deletion_log = self.open_deletion_log()?;
         if let Some(sequence) = self.expired.pop_front()
             && let Err(error) = self.delete(&mut deletion_log, sequence, now_ms)
         {
-            // Others would fail too, and are tried after the pause.
+            // The other segments would probably fail too. The next search finds them again.
             self.expired.clear();
             return Err(error);
         }
         self.deletion_log = Some(deletion_log);
-        let more = !self.expired.is_empty();
-        if !more {
+
+        // The count of segments under a legal hold is complete only when the queue is empty.
+        let has_more = !self.expired.is_empty();
+        if !has_more {
             metrics::held(self.held);
         }
-        Ok(more)
+        Ok(has_more)
     }
 
     /// Finds the segments whose payloads were moved to a store since the last search.
@@ -346,7 +369,11 @@ impl RetentionWorker {
         self.search.run(&self.catalog, open, &reading, postponed)
     }
 
-    /// Deletes a segment, unless it is held.
+    /// Deletes the expired archive file (segment) number `sequence`, and removes it from the
+    /// catalog.
+    ///
+    /// `Ok` does not mean that the segment was deleted. A segment that a legal hold protects stays,
+    /// and is counted in `self.held`. A segment that cannot be read stays too.
     fn delete(
         &mut self,
         deletion_log: &mut DeletionLog,
@@ -354,23 +381,35 @@ impl RetentionWorker {
         now_ms: u64,
     ) -> io::Result<()> {
         let dir = self.segments.dir();
-        // Any hold may be of it. It has no index, and would be read as a whole each time.
-        if self.catalog.is_unknown(sequence) && !holds(dir).map_err(io::Error::other)?.is_empty() {
+
+        // If it is unknown whose data a segment has, a hold on any device protects it. This is
+        // checked early, because a damaged segment has no index and would be read in full below.
+        let may_be_held =
+            self.catalog.is_unknown(sequence) && !holds(dir).map_err(io::Error::other)?.is_empty();
+        if may_be_held {
             self.held += 1;
             return Ok(());
         }
+
         let Some(summary) = index::summary(dir, sequence, None, None) else {
             return Ok(());
         };
+
+        // Tests use this hook to interrupt the deletion, as a power cut would.
         #[cfg(test)]
         let reached = &mut self.reached;
         #[cfg(not(test))]
         let reached = |_: CrashPoint| Ok(());
+
+        // This checks the holds under their lock, and returns `Ok(false)` if one applies.
         let deleted = deletion_log.delete(sequence, &summary, now_ms, reached);
+
+        // The catalog follows the disk before any error is returned: the deletion may have failed
+        // after the segment itself was removed.
         if !self.segments.has(sequence)? {
-            // Also where files beside it are left, which the next deletion removes.
             self.catalog.remove(sequence, &summary);
         }
+
         if deleted? {
             tracing::info!(sequence, "a segment has expired and is deleted");
             metrics::deleted(summary.segment_bytes);
@@ -380,8 +419,13 @@ impl RetentionWorker {
         Ok(())
     }
 
-    /// Reports which capacities are used up, and warns before.
+    /// Compares the archive's size with its configured capacities, in total and for each device,
+    /// and informs the archive's writer which of them are used up. Also updates metrics and log.
+    ///
+    /// Nothing is deleted to make space. The writer applies each affected device's `fail_mode`: its
+    /// traffic either continues with a gap in the archive, or stops.
     fn report_capacity(&mut self, open: &OpenSegments) -> io::Result<()> {
+        // The catalog knows only closed files, so those that are being written are measured here.
         let mut open_bytes = 0;
         for sequence in open.iter() {
             open_bytes += files_bytes(self.segments.dir(), sequence)?;
@@ -390,10 +434,15 @@ impl RetentionWorker {
         let backpressure = self.segments.backpressure();
         let rules = backpressure.rules();
         let full = self.catalog.full(open_bytes, rules);
+
+        // This is the used fraction of the fullest capacity, where 1.0 means full.
         let used = self.catalog.used(open_bytes, rules);
         metrics::bytes(self.catalog.bytes() + open_bytes, rules.capacity_bytes);
         metrics::used(used);
+
+        // This function runs about every second, so a condition is logged only when it begins.
         let is_full = full.all || !full.devices.is_empty();
+        let is_nearly_full = used >= NEARLY_FULL;
         if is_full && !self.reported.full {
             let devices = full.devices.len();
             tracing::error!(
@@ -401,11 +450,12 @@ impl RetentionWorker {
                 devices,
                 "the archive is full: `fail_mode` applies"
             );
-        } else if used >= NEARLY_FULL && !self.reported.nearly_full {
+        } else if is_nearly_full && !self.reported.nearly_full {
             tracing::warn!(used, "the archive is nearly full");
         }
         self.reported.full = is_full;
-        self.reported.nearly_full = used >= NEARLY_FULL;
+        self.reported.nearly_full = is_nearly_full;
+
         backpressure.set(full);
         Ok(())
     }

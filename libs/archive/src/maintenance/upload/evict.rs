@@ -11,27 +11,43 @@ use crate::maintenance::upload_record::{FileKind, UploadRecord};
 use crate::reader::Index;
 
 impl UploadWorker {
-    /// Removes a segment here that the store alone is to have, once the store has given it back.
+    /// Frees disk space by removing the local copy of the archive file (segment) number `sequence`,
+    /// after verifying its copy in the object store. Its index, keys and signature stay on disk.
+    ///
+    /// Does nothing unless the segment is uploaded and its `local_retention` has ended. The newest
+    /// segment of a series always stays.
+    ///
+    /// # Errors
+    /// A required local file is missing, a stored copy differs, or the disk or the store fails. The
+    /// segment is never removed unless all of its files were verified.
     pub(super) fn evict_local(&mut self, sequence: u64, now_ms: u64) -> io::Result<()> {
-        let noted = self.noted.get(&sequence);
         let path = self.path(FileKind::Segment, sequence);
-        if self.newest.get(&Series::of(sequence)) == Some(&sequence)
-            || !noted.is_some_and(UploadRecord::is_readable)
-            || !path.try_exists()?
-            || !self.is_over(sequence, now_ms)?
-        {
+        let is_newest = self.newest.get(&Series::of(sequence)) == Some(&sequence);
+        let upload = self.noted.get(&sequence);
+        let is_uploaded = upload.is_some_and(UploadRecord::is_readable);
+        if is_newest || !is_uploaded {
             return Ok(());
         }
+
+        let is_due = path.try_exists()? && self.is_over(sequence, now_ms)?;
+        if !is_due {
+            return Ok(());
+        }
+
+        // The store is about to have the only copy, so the record of an upload is not enough.
         for kind in FileKind::ALL {
             let name = kind.name(sequence);
             let file = match File::open(self.path(kind, sequence)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                // Not everything is signed.
+                // Signing is optional.
                 Err(_) if kind == FileKind::Signature => continue,
                 Err(_) => return Err(self.damaged(&name)),
                 Ok(file) => file,
             };
-            if !self.put(sequence, kind, &file)? {
+
+            // `put` reads the stored copy back, and uploads the file if that is missing or differs.
+            let was_identical = self.put(sequence, kind, &file)?;
+            if !was_identical {
                 let message = format!(
                     "{}/{name} was not what was uploaded: it is uploaded again, and stays here \
                      until that is read back",
@@ -40,6 +56,8 @@ impl UploadWorker {
                 return Err(io::Error::other(message));
             }
         }
+
+        // Tests simulate a crash at each call of `reach`.
         self.reach(Point::Compared)?;
         fs::remove_file(path)?;
         self.reach(Point::Removed)?;

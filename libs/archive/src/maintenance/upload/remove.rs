@@ -87,39 +87,54 @@ impl UploadWorker {
         Ok(())
     }
 
+    /// Removes from the object store the copy of an archive file (segment) that has expired and was
+    /// deleted locally, and then forgets its upload. Files that another archive has stored under
+    /// the same number are left alone.
+    ///
+    /// `Ok` does not mean that the copy was removed. If a legal hold covers the segment, the holds
+    /// are locked, or the store's object lock still retains a file, the record of the upload stays,
+    /// so that the removal is tried again later.
     fn remove(&mut self, record: &Deletion) -> io::Result<()> {
         let dir = self.segments.dir().to_owned();
         let sequence = record.sequence;
-        // The side-car came first and goes last: without one there is nothing else, and beside one
-        // of another archive nothing is ours.
-        let there = self.stored_id(sequence)?;
-        let is_ours = there.is_some_and(|id| id == *record.summary.segment_id.as_bytes());
+
+        // The side-car, a small file with the segment's id and wrapped keys, is uploaded first and
+        // removed last. So its id shows whose files these are, and without it there are no others.
+        let stored_id = self.stored_id(sequence)?;
+        let is_ours = stored_id.is_some_and(|id| id == *record.summary.segment_id.as_bytes());
+
         if is_ours {
-            // No hold can be ordered between the check and the removal: one that came after the
-            // deletion here still keeps what is in the store.
+            // A hold that was added after the local deletion still protects the stored copy. The
+            // lock prevents a new hold between the check and the removal.
             let lock = match HoldLock::take(&dir) {
-                // A hold is being ordered, or something is deleted here: this is removed the next
-                // time.
+                // An operator is changing the holds, or a local deletion is under way.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 lock => lock?,
             };
-            let held = holds(&dir).map_err(io::Error::other)?;
-            if is_held(&record.summary, &held) {
+            let held_devices = holds(&dir).map_err(io::Error::other)?;
+            if is_held(&record.summary, &held_devices) {
                 return Ok(());
             }
-            let is_removed = self.remove_file(FileKind::Segment, sequence)?;
+
+            let is_segment_removed = self.remove_file(FileKind::Segment, sequence)?;
             drop(lock);
-            let is_removed = is_removed
+
+            let are_all_removed = is_segment_removed
                 && self.remove_file(FileKind::Index, sequence)?
                 && self.remove_file(FileKind::Signature, sequence)?;
-            if !is_removed {
+            if !are_all_removed {
                 return Ok(());
             }
         }
-        // One that is not to be seen may be hidden: each version is locked from its own upload on.
-        if (is_ours || there.is_none()) && !self.remove_file(FileKind::SideCar, sequence)? {
+
+        // A side-car that seems absent may only be hidden by an earlier attempt, while the store's
+        // object lock retains its versions. So its removal is repeated.
+        let may_have_our_side_car = is_ours || stored_id.is_none();
+        if may_have_our_side_car && !self.remove_file(FileKind::SideCar, sequence)? {
             return Ok(());
         }
+
+        // Nothing of ours is left in the store, so the record of the upload can go.
         match fs::remove_file(dir.join(stored_name(sequence))) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Ok(()) | Err(_) => {}
