@@ -96,7 +96,7 @@ async fn handshake_permit(
 /// Serves the requests that an edge gateway sends on one tunnel to this core gateway. A tunnel
 /// serves one flow at a time, and is reused after a flow that finished or was rejected.
 ///
-/// Returns `Ok` when a flow has left the tunnel unusable, or the tunnel was handed over for other use.
+/// Returns `Ok` when a flow has left the tunnel unusable, or it was handed over for another use.
 /// `certificate` is the one from the tunnel's handshake, and `drain` signals a graceful shutdown.
 ///
 /// # Errors
