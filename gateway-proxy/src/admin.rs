@@ -83,6 +83,12 @@ pub struct Status {
     /// `edge` or `core`.
     pub role: String,
     pub version: String,
+    /// Whether its program file was replaced since it started; `None` from an older process.
+    #[serde(default)]
+    pub program_replaced: Option<bool>,
+    /// What `firewall-rules --follow` runs on its host, if that is seen to run.
+    #[serde(default)]
+    pub rules_process: Option<common::version::ProgramReport>,
     pub process: u32,
     /// `starting`, `ready`, `not_ready` or `stopping`, as in `/ready`.
     pub state: String,

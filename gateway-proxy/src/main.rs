@@ -37,7 +37,7 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // Before the log has a thread.
     let handed = gateway_proxy::inherited_listeners();
-    let _log = sys::log::start(&arguments.log, &warnings);
+    let _log = common::version::start_log("gateway", &arguments.log, &warnings);
     let file = match LoadedConfig::load(&arguments.config) {
         Ok(file) => file,
         Err(error) => {

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
+use common::version::{ProgramReport, to_metrics};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use net::listener::Listener;
 use net::page_server::{PageListener, with_help, with_upkeep};
@@ -84,7 +85,9 @@ async fn metrics(
                 .absolute(total);
         }
         metrics::gauge!("ward_collector_ready").set(u8::from(collector.faults().is_empty()));
-        let page = recorder.render() + &collector.case_metrics();
+
+        let program = to_metrics(&[("collector", ProgramReport::own())]);
+        let page = program + &recorder.render() + &collector.case_metrics();
         Ok(with_help(&page, include_str!("metrics.txt")))
     });
     rendered

@@ -58,6 +58,8 @@ impl Collector {
             firewalls,
             disks: disks.iter().map(Into::into).collect(),
             reporters: reporters.collect(),
+            version: Some(common::version::VERSION.to_owned()),
+            program_replaced: sys::program::is_replaced(),
         }
     }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::status::Status;
+use common::version::ProgramReport;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -41,6 +42,9 @@ pub struct LoadedRules {
     /// Of a router, from `--follow`: the transports of which it drops packets of routes.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub dropped: BTreeSet<Transport>,
+    /// What `--follow` runs; `None` from releases before 0.4.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub program: Option<ProgramReport>,
 }
 
 impl LoadedRules {
@@ -56,6 +60,20 @@ impl LoadedRules {
     /// Whether the packets that a router drops may be those of these rules.
     pub(super) fn may_drop(&self, rules: &[Rule]) -> bool {
         rules.iter().any(|it| self.dropped.contains(&it.transport))
+    }
+
+    /// The program of `--follow`, if a file of this boot shows that it still runs.
+    pub(super) fn follower_program(&self, now: Duration) -> Option<ProgramReport> {
+        let is_followed = self.checked_ms.is_some() && self.status(now).is_good();
+        if !is_followed {
+            return None;
+        }
+
+        let written = self.program.clone().unwrap_or_default();
+        Some(ProgramReport::checked(
+            written.version.as_deref(),
+            written.is_replaced,
+        ))
     }
 
     /// Whether a file of this boot shows that the kernel still has the rules.
@@ -92,3 +110,24 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
 /// The routing table for intercepted packets.
 pub const ROUTING_TABLE: u32 = 157;
 const RTF_LOCAL: u32 = 1 << 31;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_program_of_the_rules_process_is_reported_only_while_it_runs() {
+        let released = serde_json::json!({
+            "boot_id": "this",
+            "checked_ms": 100_000,
+            "intercepted": RuleSet::default(),
+        });
+        let mut loaded: LoadedRules = serde_json::from_value(released).unwrap();
+        let now = Duration::from_secs(101);
+        assert_eq!(loaded.follower_program(now), Some(ProgramReport::default()));
+
+        loaded.program = Some(ProgramReport::checked(Some("0.4.0"), Some(true)));
+        assert_eq!(loaded.follower_program(now), loaded.program);
+        assert_eq!(loaded.follower_program(now + FIREWALL_CHECK_AGE_MAX), None);
+    }
+}

@@ -8,6 +8,7 @@ use std::time::Duration;
 use common::ids::DeviceId;
 use common::released_text::route_errors::RouteFault;
 use common::status::Status;
+use common::version::ProgramReport;
 use protocols::protocol::Protocol;
 use routes::EntryName;
 
@@ -173,16 +174,25 @@ impl RequiredRules {
         self.inline.is_some()
     }
 
+    /// The program of `firewall-rules --follow`, while that runs.
+    pub(crate) fn follower_program(&self) -> Option<ProgramReport> {
+        let loaded = self.loaded_in_this_boot()?;
+        loaded.follower_program(sys::clock::boottime())
+    }
+
+    fn loaded_in_this_boot(&self) -> Option<LoadedRules> {
+        let loaded: LoadedRules = read_json(&LoadedRules::path(&self.state_dir)).ok()?;
+        let boot_id = sys::clock::boot_id();
+
+        (!boot_id.is_empty() && loaded.boot_id == boot_id).then_some(loaded)
+    }
+
     /// Reads `firewall.json`, unless nothing needs rules.
     pub(crate) fn check(&self) -> RulesCheck<'_> {
         if self.by_entry.is_empty() && !self.is_box() {
             return RulesCheck::default();
         }
-        let boot_id = sys::clock::boot_id();
-        if let Ok(loaded) = read_json::<LoadedRules>(&LoadedRules::path(&self.state_dir))
-            && !boot_id.is_empty()
-            && loaded.boot_id == boot_id
-        {
+        if let Some(loaded) = self.loaded_in_this_boot() {
             return self.compare(&loaded, sys::clock::boottime());
         }
         let fault = if has_routing() {
@@ -363,6 +373,7 @@ mod tests {
                 bridge: None,
                 policies: None,
                 dropped: BTreeSet::new(),
+                program: None,
             };
             let check = required.compare(&loaded, Duration::from_secs(100));
             assert_eq!(check.by_device().remove(&device), fault, "{loaded:?}");

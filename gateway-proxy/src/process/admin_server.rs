@@ -173,6 +173,8 @@ impl AdminState {
             id: file.meant.id.to_string(),
             role: role.to_owned(),
             version: common::version::VERSION.to_owned(),
+            program_replaced: sys::program::is_replaced(),
+            rules_process: self.health.rules_program(),
             process: std::process::id(),
             state: now.state.to_string(),
             file: file.path().to_owned(),

@@ -26,6 +26,7 @@ use common::disk::DiskMonitor;
 use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
 use common::status::Status;
+use common::version::ProgramReport;
 use kms_client::model::{GatewayCondition, GatewayFault};
 use routes::EntryName;
 
@@ -124,6 +125,11 @@ impl Health {
 
     pub(crate) fn progress(&self) -> &Progress {
         &self.0.progress
+    }
+
+    /// The program of the host's rules process, while that runs.
+    pub(crate) fn rules_program(&self) -> Option<ProgramReport> {
+        self.0.required_rules.load().follower_program()
     }
 
     pub(crate) fn routed_devices(&self) -> Arc<HashSet<DeviceId>> {

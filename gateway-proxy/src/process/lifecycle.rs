@@ -371,7 +371,7 @@ impl HotRestart {
     pub(super) fn new(supervised: bool, orders: mpsc::Sender<AdminCommand>) -> Self {
         Self {
             supervised,
-            program: program(),
+            program: sys::program::path().map(Path::to_path_buf),
             within: UPGRADE_DRAIN_TIMEOUT,
             orders,
             successor: None,
@@ -556,15 +556,6 @@ async fn takes_over(child: &mut Child, mut over: watch::Receiver<bool>) -> Resul
             Err(Error::new(Reason::Unavailable, message))
         }
     }
-}
-
-/// This program, by the name that it was started by: that may be a link to the newest version, and
-/// the system only knows where it led to.
-fn program() -> Option<PathBuf> {
-    let named = std::env::args_os().next().map(PathBuf::from);
-    // A name without a folder was found in $PATH.
-    let named = named.filter(|name| name.components().count() > 1);
-    named.or_else(|| std::env::current_exe().ok())
 }
 
 /// Starts the program as this process was started, to take over from it.

@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 use axum::Router;
 use axum::http::{StatusCode, Uri};
 use axum::routing::get;
+use common::version::{ProgramReport, to_metrics};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use net::page_server::{PageListener, with_help, with_released_names, with_upkeep};
 use sys::task::AbortOnDrop;
@@ -58,6 +59,10 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
             "live\n"
         }
     };
+    let metrics = {
+        let health = health.clone();
+        move || async move { page(&recorder, &health) }
+    };
 
     let app = Router::new()
         .route("/live", get(live))
@@ -65,7 +70,7 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
             "/ready",
             get(move |uri: Uri| async move { ready(&health, &uri) }),
         )
-        .route("/metrics", get(move || async move { page(&recorder) }));
+        .route("/metrics", get(metrics));
     Ok(AbortOnDrop(sys::task::spawn("ops", async move {
         let server = axum::serve(listener, app).into_future();
         if let Err(error) = with_upkeep(server, upkeep).await {
@@ -74,12 +79,17 @@ pub(crate) fn serve(listener: BoundListener, health: Health) -> io::Result<Abort
     })))
 }
 
-fn page(recorder: &PrometheusHandle) -> String {
+fn page(recorder: &PrometheusHandle, health: &Health) -> String {
     for (key_exchange, total) in net::tls::Handshakes::since_start().labelled() {
         metrics::counter!("ward_tls_handshakes_total", "key_exchange" => key_exchange)
             .absolute(total);
     }
-    with_released_names(with_help(&recorder.render(), include_str!("metrics.txt")))
+
+    let mut processes = vec![("gateway", ProgramReport::own())];
+    processes.extend(health.rules_program().map(|program| ("rules", program)));
+
+    let page = to_metrics(&processes) + &recorder.render();
+    with_released_names(with_help(&page, include_str!("metrics.txt")))
 }
 
 /// The process has one recorder, however many gateways a test starts in it.

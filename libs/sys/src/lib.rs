@@ -2,8 +2,9 @@
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
 //! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`ethernet`],
-//! [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate takes the time, its
-//! tasks and its files from here, so that a wrong clock can be tested and every task has a name.
+//! [`isolation`], [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate
+//! takes the time, its tasks and its files from here, so that a wrong clock can be tested and every
+//! task has a name.
 //!
 //! # Where to change what
 //!
@@ -11,6 +12,7 @@
 //! * Syncs, and what follows a failed one: `durable.rs`
 //! * Free space, and the reserve for a full disk: `disk/`
 //! * Files that others must not read: `private_file.rs`
+//! * The owner of what root creates: `owner.rs`
 //! * Escaping for terminals: `terminal.rs`
 
 pub mod alloc;
@@ -22,12 +24,15 @@ pub mod durable;
 pub mod ethernet;
 pub mod file;
 pub mod harden;
+pub mod isolation;
 pub mod log;
 pub mod memory;
 pub mod notify;
+pub mod owner;
 pub mod page_cache;
 pub mod port;
 pub mod private_file;
+pub mod program;
 pub mod removal;
 pub mod scheduling;
 pub mod shutdown;

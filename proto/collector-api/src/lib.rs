@@ -31,6 +31,7 @@ pub mod fact;
 pub mod finding;
 pub mod limits;
 pub mod password;
+mod program;
 pub mod refusal;
 mod siem;
 mod status;

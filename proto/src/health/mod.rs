@@ -13,6 +13,7 @@ mod floating;
 mod gateways;
 mod nodes;
 mod problem;
+mod programs;
 mod seals;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ pub use self::gateways::gateway_runs;
 pub use self::problem::{
     BackupCoverage, FailingNode, GatewayFault, NAMES_SHOWN, NodeFault, Problem, Severity,
 };
+pub use self::programs::ClusterPrograms;
 pub use self::verdict::{DiskOwner, Subject, Verdict};
 pub use crate::v1::Ailment as NodeFaultKind;
 use crate::v1::GetClusterStatusResponse;
@@ -39,6 +41,7 @@ pub struct Health {
     verdicts: BTreeMap<Subject, Verdict>,
     backup_coverage: Option<BackupCoverage>,
     disks: ClusterDisks,
+    programs: ClusterPrograms,
 }
 
 impl Health {
@@ -58,6 +61,7 @@ impl Health {
         Self {
             verdicts,
             disks,
+            programs: ClusterPrograms::reported(status),
             backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
         }
     }
@@ -92,6 +96,11 @@ impl Health {
     #[must_use]
     pub fn disks(&self) -> &ClusterDisks {
         &self.disks
+    }
+
+    #[must_use]
+    pub fn programs(&self) -> &ClusterPrograms {
+        &self.programs
     }
 
     /// The verdict on a gateway, also on one that has never announced itself.

@@ -9,17 +9,22 @@ use crate::tree::File;
 const TEXTS: [(&str, &[&str]); 3] = [
     (
         "kms-server/src/node/pages/metrics.txt",
-        &["kms-server", DISKS],
+        &["kms-server", DISKS, VERSIONS],
     ),
     (
         "gateway-proxy/src/process/metrics.txt",
-        &["gateway-proxy", "libs/archive", DISKS],
+        &["gateway-proxy", "libs/archive", DISKS, VERSIONS],
     ),
-    ("collector/src/process/metrics.txt", &["collector", DISKS]),
+    (
+        "collector/src/process/metrics.txt",
+        &["collector", DISKS, VERSIONS],
+    ),
 ];
 
 /// The metrics of disks, which every process serves.
 const DISKS: &str = "libs/common/src/disk";
+/// The same for the metrics of its program.
+const VERSIONS: &str = "libs/common/src/version.rs";
 
 const RULES: &str = "deploy/monitoring/ward.rules.yml";
 const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";

@@ -57,7 +57,7 @@ fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
             (node::report(config), running::node(config))
         };
         report.append(settings);
-        report.status("process", process);
+        report.append(process);
     }
     report
 }

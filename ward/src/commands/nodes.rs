@@ -34,7 +34,7 @@ pub(crate) struct RemoveArguments {
 
 /// Runs a node until it is stopped.
 pub(crate) fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure> {
-    let _log = sys::log::start(&arguments.log, warnings);
+    let _log = common::version::start_log("node", &arguments.log, warnings);
     let config = kms_server::Config::load(&arguments.config).map_err(NodeError::from)?;
     runtime::block_on_threads(
         async move { Ok(kms_server::run(config, arguments.supervised).await?) },

@@ -7,7 +7,15 @@ interface SystemItem {
   device: string | null;
 }
 
-type SystemSection = "nodes" | "gateways" | "routes" | "disks" | "backups" | "seals" | "siem";
+type SystemSection =
+  | "nodes"
+  | "gateways"
+  | "routes"
+  | "disks"
+  | "backups"
+  | "seals"
+  | "siem"
+  | "versions";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;

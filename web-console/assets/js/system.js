@@ -42,6 +42,7 @@ const SECTIONS = {
   backups: "Backups",
   seals: "Seals",
   siem: "SIEM",
+  versions: "Versions",
 };
 
 /** @type {Record<string, string>} */

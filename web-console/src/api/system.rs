@@ -5,7 +5,8 @@ use collector_api::{CollectorClient, v1};
 use common::disk::DiskReport;
 use common::error::Error;
 use common::status::Status;
-use common::text::{counted, grouped};
+use common::text::{counted, first_of, grouped};
+use common::version::{ProgramReport, RESTART_REMEDY, VERSION, by_program};
 use inventory::Declared;
 use inventory::phrases::clock;
 use kms_client::health::{DiskOwner, Health, Problem, Severity, Subject, Verdict, disk_verdict};
@@ -28,6 +29,7 @@ struct System {
     backups: Vec<Item>,
     seals: Vec<Item>,
     siem: Vec<Item>,
+    versions: Vec<Item>,
     /// `None` if the cluster did not answer.
     warnings: Option<Vec<SecurityWarning>>,
 }
@@ -68,6 +70,7 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
         Ok(Ok((report, review))) => System {
             routes: routes(&current.declared),
             warnings: Some(review.warnings),
+            versions: versions(&report.health, collector.as_ref()),
             ..System::assessed(&report.health)
         },
         Ok(Err(_)) | Err(_) => System::unanswered(),
@@ -136,6 +139,7 @@ impl System {
             disks: section(),
             backups: section(),
             seals: section(),
+            versions: section(),
             ..Self::default()
         }
     }
@@ -262,6 +266,39 @@ fn collector_disks(answer: Option<&v1::GetCollectorStatusResponse>) -> Item {
     )
 }
 
+/// A line for each program, with the processes that run it.
+fn versions(health: &Health, collector: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
+    let collector = collector.map(ProgramReport::from).unwrap_or_default();
+    let mut processes = vec![
+        ("this console".to_owned(), ProgramReport::own()),
+        ("collector".to_owned(), collector),
+    ];
+    processes.extend(health.programs().named(|id| format!("node-{id}")));
+
+    let mut items = Vec::new();
+    for (program, names) in by_program(processes) {
+        items.push(version_item(&program, &names));
+    }
+    items.sort_by_key(|item| item.state);
+    items.truncate(SYSTEM_ITEMS_MAX);
+    items
+}
+
+fn version_item(program: &ProgramReport, names: &[String]) -> Item {
+    let names = first_of(names, SYSTEM_ITEMS_MAX);
+
+    let (label, text) = match program.is_replaced {
+        Some(true) => (Label::Warning, format!("{names}; {RESTART_REMEDY}")),
+        Some(false) if program.is_current() => (Label::Good, names),
+        Some(false) => (
+            Label::Warning,
+            format!("{names}; this console is {VERSION}"),
+        ),
+        None => (Label::Unknown, names),
+    };
+    Item::new(program.to_string(), label, text)
+}
+
 fn siem(answer: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
     let Some(answer) = answer else {
         return unknown("no collector answers");
@@ -296,6 +333,19 @@ mod tests {
         assert_eq!(label(Problem::NoBackupSchedule), Label::Warning);
         assert_eq!(label(Problem::LeaseUnknown), Label::Unknown);
         assert_eq!(label(Problem::GroupUnserved), Label::Bad);
+    }
+
+    #[test]
+    fn only_the_installed_program_of_this_version_is_good() {
+        for (version, is_replaced, expected) in [
+            (Some(VERSION), Some(false), Label::Good),
+            (Some(VERSION), Some(true), Label::Warning),
+            (Some("99.0.0"), Some(false), Label::Warning),
+            (None, None, Label::Unknown),
+        ] {
+            let program = ProgramReport::checked(version, is_replaced);
+            assert_eq!(version_item(&program, &[]).state, expected);
+        }
     }
 
     #[test]

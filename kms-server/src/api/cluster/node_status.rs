@@ -1,5 +1,6 @@
 //! The status that this node reports of itself, to clients and peers.
 
+use common::version::ProgramReport;
 use ward_proto::v1::{Ailment, NodeRole, NodeStatus};
 
 use crate::api::backup_schedule;
@@ -18,6 +19,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         sealed: node.is_sealed(),
         applied_index: status.applied_index,
         pid: std::process::id(),
+        program: Some(ProgramReport::own().into()),
         join_address: node.addresses.join.clone(),
         format_known: node.replica.format_known(),
         backup_failure: backup_schedule::failure(node),

@@ -3,6 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use common::version::{ProgramReport, to_metrics};
 use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
@@ -68,7 +69,8 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     }
     match HANDLE.get().and_then(Option::as_ref) {
         Some(handle) => {
-            with_released_names(with_help(&handle.render(), include_str!("metrics.txt")))
+            let page = to_metrics(&[("node", ProgramReport::own())]) + &handle.render();
+            with_released_names(with_help(&page, include_str!("metrics.txt")))
         }
         None => String::new(),
     }

@@ -50,7 +50,7 @@ pub(crate) fn run(
     arguments: AgentArguments,
     warnings: &[String],
 ) -> Result<(), Failure> {
-    let _log = sys::log::start(&arguments.log, warnings);
+    let _log = common::version::start_log("agent", &arguments.log, warnings);
     runtime::block_on_threads_within(BLOCKED_THREADS_MAX, Box::pin(serve(global, arguments)))
 }
 
@@ -111,7 +111,7 @@ impl Output for Listening {
     }
 }
 
-const LOG_FILTER: &str = "warn,agent=info,kms_client=info";
+const LOG_FILTER: &str = "warn,agent=info,kms_client=info,common::version=info";
 
 /// For a thread that still reads an archive when the agent ends.
 const BLOCKED_THREADS_MAX: std::time::Duration = std::time::Duration::from_secs(1);

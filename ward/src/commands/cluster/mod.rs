@@ -9,6 +9,7 @@ mod groups;
 mod health;
 pub(crate) mod status;
 pub(crate) mod transfer;
+mod versions;
 
 use clap::Subcommand;
 

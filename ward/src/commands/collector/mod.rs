@@ -85,7 +85,7 @@ pub(crate) fn run(
 
 fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure> {
     sys::alloc::use_one_arena();
-    let _log = sys::log::start(&arguments.log, warnings);
+    let _log = common::version::start_log("collector", &arguments.log, warnings);
     let config = Config::load(&arguments.config)?;
     if let Err(error) = sys::harden::raise_open_files() {
         tracing::warn!(%error, "cannot raise the limit of open files");

@@ -5,6 +5,7 @@ use std::time::Duration;
 use collector_api::{CollectorClient, v1};
 use common::disk::{DiskLevel, DiskReport};
 use common::text::{grouped, size};
+use common::version::ProgramReport;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -101,6 +102,7 @@ impl Output for StatusView<'_> {
         let disks = status.disks.iter().map(DiskReport::from);
         let disks: Vec<_> = disks.filter(|it| it.level() < DiskLevel::Low).collect();
         text += &disk_lines("", &disks);
+        text += &format!("{}\n", ProgramReport::from(status));
 
         for warning in &status.warnings {
             text += &format!("warning: {warning}\n");

@@ -115,7 +115,7 @@ pub(crate) fn run(
     arguments: ConsoleArguments,
     warnings: &[String],
 ) -> Result<(), Failure> {
-    let _log = sys::log::start(&arguments.log, warnings);
+    let _log = common::version::start_log("console", &arguments.log, warnings);
     // Says so at once if `ward up` does not run.
     let check = async { Ok(client::client(global)?.own_privileges().await.map(drop)?) };
     progress::around(|| client::call_kms(global, check))?;
@@ -147,7 +147,7 @@ async fn serve(global: &GlobalOptions, arguments: ConsoleArguments) -> Result<In
     serve_with_addresses(&console, global.format(), browser).await
 }
 
-const LOG_FILTER: &str = "warn,web_console=info";
+const LOG_FILTER: &str = "warn,web_console=info,common::version=info";
 
 const NETWORK_OPTIONS: [&str; 6] = [
     "url",

@@ -213,6 +213,17 @@ struct StatusView {
     undone_file: PathBuf,
 }
 
+fn program_lines(status: &Status) -> String {
+    let mut text = String::new();
+    if status.program_replaced == Some(true) {
+        text += "program file replaced: run `ward gateway upgrade`, or restart it\n";
+    }
+    if let Some(program) = &status.rules_process {
+        text += &format!("rules process: {program}\n");
+    }
+    text
+}
+
 impl Output for StatusView {
     fn text(&self) -> String {
         let Status {
@@ -243,6 +254,7 @@ impl Output for StatusView {
             file.display(),
             memory_line(memory)
         );
+        text += &program_lines(&self.now);
         text += &disk_lines("", &self.now.disks);
         text += &group_lines(&self.now);
         text += &payloads_line(&self.now.devices_without_payloads);

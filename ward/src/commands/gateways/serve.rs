@@ -9,7 +9,7 @@ pub(crate) fn run(arguments: &ServeGatewayArguments, warnings: &[String]) -> Res
     let serve = &arguments.serve;
     // Before the log has a thread.
     let handed = gateway_proxy::inherited_listeners()?;
-    let _log = sys::log::start(&serve.log, warnings);
+    let _log = common::version::start_log("gateway", &serve.log, warnings);
     let file = load(&serve.config)?;
     if arguments.classical_key_exchange {
         net::tls::KeyExchange::Classical.set_for_process();

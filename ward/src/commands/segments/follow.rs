@@ -42,7 +42,7 @@ pub(crate) struct FollowArguments {
 
 /// Fails only if it cannot use nftables at its start.
 pub(super) async fn run(client: &Client, arguments: &FollowArguments) -> Result<(), Failure> {
-    let _log = sys::log::start(sys::log::FILTER, &[]);
+    let _log = common::version::start_log("segments", sys::log::FILTER, &[]);
     let mut follower = Follower {
         client,
         bounds: &arguments.network,

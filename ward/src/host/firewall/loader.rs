@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::version::ProgramReport;
 use gateway_proxy::config::{Config, Inline, RoleConfig, SavedRoutes};
 use gateway_proxy::firewall::{
     AnswerRules, BridgeFault, LoadedBridge, LoadedRules, Rule, RuleSet, StrayAnswers, Transport,
@@ -39,6 +40,8 @@ pub(crate) struct Loader {
     /// Whether it has shown that a box has their backstop.
     has_backstop: bool,
     evidence: StatusFile,
+    /// Whether this is the rules process, and no command that ends after one load.
+    is_following: bool,
     delivery: Delivery,
     /// Whether the last check has found tables that lack some of the loaded rules.
     was_outdated: bool,
@@ -61,6 +64,7 @@ impl Loader {
             is_confirmed: false,
             has_backstop: false,
             evidence: StatusFile::on_disk(LoadedRules::path(&config.state_dir)),
+            is_following: false,
             delivery: Delivery::default(),
             was_outdated: false,
             stray_answers: None,
@@ -71,6 +75,7 @@ impl Loader {
     pub(super) fn following(config: &Config, boot_script: Option<PathBuf>) -> Self {
         Self {
             evidence: StatusFile::in_memory(LoadedRules::path(&config.state_dir)),
+            is_following: true,
             ..Self::new(config, boot_script)
         }
     }
@@ -349,6 +354,7 @@ impl Loader {
             bridge,
             policies,
             dropped: self.delivery.dropped_at_router(),
+            program: self.is_following.then(ProgramReport::own),
         }
     }
 

@@ -79,7 +79,7 @@ struct Follower {
 
 /// Fails only if its first load does. A signal may end it at any moment: the rules stay.
 pub(crate) fn follow_rules(options: FollowOptions, settings: Config) -> Result<(), Failure> {
-    let _log = sys::log::start(sys::log::FILTER, &[]);
+    let _log = common::version::start_log("rules", sys::log::FILTER, &[]);
     let mut follower = Follower::new(options, settings)?;
     loop {
         follower.run_due_jobs()?;
