@@ -59,8 +59,11 @@ impl FlowAuthorizer {
         if self.texts().as_ref() == Some(&texts) {
             return Ok(false);
         }
+
+        let former = self.0.load_full();
+        let former_ends = former.map(|former| former.ends.clone()).unwrap_or_default();
         let current = Current {
-            ends: Ends::of(&texts, sys::clock::wall_ms(), sys::clock::boottime()),
+            ends: former_ends.updated(&texts, sys::clock::wall_ms(), sys::clock::boottime()),
             policies: FlowPolicies::read(texts)?,
             connect: Mutex::default(),
             plain: Mutex::default(),
@@ -168,13 +171,19 @@ impl Current {
 
 /// The ends of policies, each with the boot time at which it comes. A wall clock that is set back
 /// neither lengthens nor revives a policy.
-#[derive(Debug)]
+#[derive(Clone, Debug, Default)]
 struct Ends(Vec<(u64, Duration)>);
 
 impl Ends {
-    fn of(texts: &[String], now_ms: u64, boottime: Duration) -> Self {
+    /// The ends of the policies in `texts`. An end that is known already keeps its boot time,
+    /// because the wall clock may have been set back since it arrived.
+    fn updated(&self, texts: &[String], now_ms: u64, boottime: Duration) -> Self {
         let ends = texts.iter().filter_map(|text| {
             let ends_ms = flow_policy_end::read(text)?;
+            if let Some(known) = self.0.iter().find(|(known_ms, _)| *known_ms == ends_ms) {
+                return Some(*known);
+            }
+
             // One that has ended on arrival is left to the wall clock, which may be ahead.
             let remaining = Duration::from_millis(ends_ms.checked_sub(now_ms)?);
             Some((ends_ms, boottime + remaining))
@@ -211,8 +220,20 @@ mod tests {
     fn ends_come_by_the_monotonic_clock_too() {
         let permit = "permit (principal, action, resource);";
         let texts = [4_000, 7_000, 9_000].map(|ends_ms| flow_policy_end::add(permit, ends_ms));
-        let ends = Ends::of(&texts, 5_000, Duration::from_secs(100));
+        let ends = Ends::default().updated(&texts, 5_000, Duration::from_secs(100));
         let passed = [101, 102, 104].map(|seconds| ends.passed_ms(Duration::from_secs(seconds)));
         assert_eq!(passed, [0, 7_000, 9_000]);
+    }
+
+    #[test]
+    fn a_new_policy_revives_no_other_after_the_clock_was_set_back() {
+        let permit = "permit (principal, action, resource);";
+        let texts = [7_000, 90_000].map(|ends_ms| flow_policy_end::add(permit, ends_ms));
+        let first = Ends::default().updated(&texts[..1], 5_000, Duration::from_secs(100));
+
+        let later = Duration::from_secs(110);
+        let both = first.updated(&texts, 1_000, later);
+
+        assert_eq!(both.passed_ms(later), 7_000);
     }
 }
