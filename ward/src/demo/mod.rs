@@ -5,6 +5,7 @@
 //! just measured; a wrong measurement ends the demo with a failure. `hospital` is what can follow
 //! them.
 
+mod commands;
 mod hospital;
 mod monitor;
 mod narration;

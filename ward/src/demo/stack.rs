@@ -77,11 +77,7 @@ pub(super) struct Up {
 }
 
 impl Up {
-    pub(super) fn start(
-        home: &Home,
-        routes: &[String],
-        core_address: SocketAddr,
-    ) -> Result<Self, Failure> {
+    pub(super) fn start(home: &Home, core_address: SocketAddr) -> Result<Self, Failure> {
         let own = home.dir().join("demo");
         std::fs::create_dir_all(&own).map_err(|error| Failure::io("the demo's folder", &error))?;
         let ready = own.join("ready");
@@ -93,9 +89,6 @@ impl Up {
         command.arg("--data-dir").arg(home.dir());
         command.arg("--ready-file").arg(&ready);
         command.arg("--core-address").arg(core_address.to_string());
-        for route in routes {
-            command.arg("--route").arg(route);
-        }
         command.stdin(Stdio::piped()).stdout(Stdio::null());
         command.stderr(log).env_remove("WARD_HOME");
         let child = command.process_group(0).spawn();

@@ -182,6 +182,7 @@ fn the_demo_stays_as_a_hospital_whose_printed_commands_work() {
             let output = Command::new("sh").args(["-c", &script]).output().unwrap();
             let text = String::from_utf8(succeeded(&[command], output)).unwrap();
             println!("{text}");
+            assert!(!text.contains("@127.0.0.1"), "a server has no name");
             expected
                 .iter()
                 .all(|part| text.contains(part))

@@ -7,7 +7,6 @@ mod traffic;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::time::Duration;
 
 use serde_json::Value;
 use sys::port::ReservedPort;
@@ -18,16 +17,13 @@ use tokio::time::sleep;
 use self::catalog::{DEVICES, Device, ICU_NETWORK, Traffic};
 use self::traffic::Sender;
 use super::broken;
-use super::monitor::Server;
+use super::commands::{RETRY_INTERVAL, TIMEOUT, add_route, add_service, run};
 use super::narration::Narration;
-use super::scanner::Pacs;
-use super::stack::{reserve_port, ward};
+use super::stack::reserve_port;
 use crate::error::Failure;
 
-/// The devices and their servers, which run for as long as this is held.
+/// The devices and the FTP server, which run for as long as this is held.
 pub(super) struct Hospital {
-    _hl7: Server,
-    _pacs: Pacs,
     _ports: Vec<ReservedPort>,
     tasks: Vec<AbortOnDrop<()>>,
 }
@@ -91,19 +87,11 @@ impl Hospital {
         routed: &[(&str, SocketAddr)],
     ) -> Result<(Self, Vec<Sender>), Failure> {
         let unbound = |error| Failure::io("a server of the demo", &error);
-        let hl7 = Server::start().await?;
-        let pacs = Pacs::start().map_err(unbound)?;
         let ftp = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .await
             .map_err(unbound)?;
-        for (name, protocol, upstream) in [
-            ("records", "hl7", hl7.address),
-            ("pacs", "dicom", pacs.address),
-            ("ecg-files", "tcp", ftp.local_addr().map_err(unbound)?),
-        ] {
-            let add = format!("service add {name} --protocol {protocol} --upstream {upstream}");
-            run(dir, &add, &[]).await?;
-        }
+        add_service(dir, "ecg-files", "tcp", ftp.local_addr().map_err(unbound)?).await?;
+
         let mut ports = Vec::new();
         let mut senders = Vec::new();
         for device in &DEVICES {
@@ -112,7 +100,7 @@ impl Hospital {
                 None => {
                     let port = reserve_port()?;
                     let address = port.address();
-                    add_route(dir, device, address).await?;
+                    add_route(dir, device.id, address, &route_options(device)).await?;
                     ports.push(port);
                     address
                 }
@@ -121,8 +109,6 @@ impl Hospital {
             senders.push(Sender::new(device, address));
         }
         let hospital = Self {
-            _hl7: hl7,
-            _pacs: pacs,
             _ports: ports,
             tasks: vec![AbortOnDrop(sys::task::spawn("ftp-server", ftp::serve(ftp)))],
         };
@@ -144,7 +130,8 @@ pub(super) const COMMANDS: [&str; 10] = [
     "ward device contain blood-gas-1 --level isolate --wait",
 ];
 
-async fn add_route(dir: &Path, device: &Device, listen: SocketAddr) -> Result<(), Failure> {
+/// The services `records` and `pacs` are those of the steps.
+fn route_options(device: &Device) -> String {
     let service = match device.traffic {
         Traffic::Observations => "records",
         Traffic::RefusedObservations => "records --allow hl7=ADT^*",
@@ -152,18 +139,10 @@ async fn add_route(dir: &Path, device: &Device, listen: SocketAddr) -> Result<()
         Traffic::ImagesAndQuery => "pacs --allow sop_classes=CTImageStorage --allow-mode audit",
         Traffic::Login => "ecg-files",
     };
-    let id = device.id;
-    let mut add = format!("route add {id} --listen {listen} --from 127.0.0.1 --service {service}");
-    add.extend(catalog::icu_address(id).map(|address| format!(" --from {address}")));
-    // An edge that has no certificate for the new device yet says that it cannot apply the route,
-    // and tries again by itself. Repeating an `add` changes nothing.
-    let begun = sys::clock::monotonic();
-    loop {
-        match run(dir, &add, &["--wait=20"]).await {
-            Err(_) if begun.elapsed() < TIMEOUT => sleep(RETRY_INTERVAL).await,
-            result => return result.map(drop),
-        }
-    }
+
+    let mut options = format!("--service {service}");
+    options.extend(catalog::icu_address(device.id).map(|address| format!(" --from {address}")));
+    options
 }
 
 async fn describe(dir: &Path, device: &Device) -> Result<(), Failure> {
@@ -257,20 +236,7 @@ async fn first_exchange(sender: &mut Sender) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs the tool with `line`, split at blanks, and `more`; returns its output.
-async fn run(dir: &Path, line: &str, more: &[&str]) -> Result<String, Failure> {
-    let arguments: Vec<&str> = line.split(' ').chain(more.iter().copied()).collect();
-    let output = ward(dir, &arguments).await?;
-    if !output.succeeded {
-        return Err(broken(format!("`ward {line}` failed: {}", output.stderr)));
-    }
-    Ok(output.stdout)
-}
-
 fn ids(traffic: Traffic) -> Vec<&'static str> {
     let devices = DEVICES.iter().filter(|device| device.traffic == traffic);
     devices.map(|device| device.id).collect()
 }
-
-const TIMEOUT: Duration = Duration::from_secs(30);
-const RETRY_INTERVAL: Duration = Duration::from_millis(250);

@@ -17,6 +17,7 @@ use net::identity::IdentityDir;
 use sys::port::ReservedPort;
 
 use super::broken;
+use super::commands::{add_route, add_service};
 use super::monitor::Server;
 use super::narration::{Narration, time};
 use super::scanner::Pacs;
@@ -104,17 +105,9 @@ pub(super) async fn run(
 
 async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(), Failure> {
     narration.step("Ward starts on this machine");
-    let monitor = stack.monitor_port;
-    let scanner = stack.scanner_port;
-    let routes = [
-        format!("{MONITOR}:hl7@{monitor}={}", stack.server.address),
-        format!("{SCANNER}:dicom@{scanner}={}", stack.pacs.address),
-    ];
     let begun = sys::clock::monotonic();
     // Stored before the wait, so that it is stopped in order also after an early Ctrl-C.
-    let up = stack
-        .up
-        .insert(Up::start(stack.home, &routes, stack.tap.address)?);
+    let up = stack.up.insert(Up::start(stack.home, stack.tap.address)?);
     narration.during("starting", up.ready()).await?;
     let took = begun.elapsed();
     let status = stack.client()?.cluster_status().await?;
@@ -125,9 +118,13 @@ async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(
         time(took)
     );
     narration.report("running", up);
+
+    let connecting = Box::pin(connect_devices(stack));
+    narration.during("connecting devices", connecting).await?;
+
     let devices = stack.client()?.list_devices().await?;
     let names: Vec<_> = devices.iter().map(|device| device.id.as_str()).collect();
-    if !have_own_keys(stack, &devices, routes.len())? {
+    if !have_own_keys(stack, &devices, stack.routes().len())? {
         return Err(broken("not every device has a key of its own"));
     }
     narration.report(
@@ -135,6 +132,16 @@ async fn start(narration: &mut Narration, stack: &mut DemoStack<'_>) -> Result<(
         format!("{}, each with a key of its own", names.join(" and ")),
     );
     Ok(())
+}
+
+/// The routes are the cluster's: `ward up --route` would name each server by its address.
+async fn connect_devices(stack: &DemoStack<'_>) -> Result<(), Failure> {
+    let dir = stack.home.dir();
+    add_service(dir, "records", "hl7", stack.server.address).await?;
+    add_service(dir, "pacs", "dicom", stack.pacs.address).await?;
+
+    add_route(dir, MONITOR, stack.monitor_port, "--service records").await?;
+    add_route(dir, SCANNER, stack.scanner_port, "--service pacs").await
 }
 
 /// Whether there are so many devices and no key occurs twice: neither one that the archive seals
