@@ -5,7 +5,8 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::screen;
 
-const GAP: usize = 2;
+/// The blanks between two columns.
+pub(crate) const GAP: usize = 2;
 
 /// The width of each column, with the widest narrowed first; none if the words alone are too wide.
 pub(crate) fn widths(

@@ -14,6 +14,21 @@ pub(crate) struct Table {
     rows: Vec<Vec<String>>,
 }
 
+/// What a table may lose so that each row has one line. Columns are named by their headings; all
+/// others stay whole.
+pub(crate) struct Compaction {
+    /// Columns whose cells may end with `…`.
+    pub(crate) shortened: &'static [&'static str],
+    /// Columns that are left out, in this order, while shortening is not enough.
+    pub(crate) optional: &'static [&'static str],
+}
+
+impl Compaction {
+    fn may_shorten(&self, heading: &str) -> bool {
+        self.shortened.contains(&heading)
+    }
+}
+
 impl Table {
     pub(crate) fn new(heading: &[&str]) -> Self {
         Self {
@@ -33,6 +48,81 @@ impl Table {
     /// The table, without blanks at the ends of lines.
     pub(crate) fn text(self) -> String {
         self.text_within(screen::get().map_or(usize::MAX, |screen| screen.columns))
+    }
+
+    /// The table with one line for each row, and a note of what that has cost; for commands with
+    /// `--wide`. Rows are still broken if what must stay whole is too wide.
+    pub(crate) fn compact_text(mut self, rules: &Compaction, columns: usize) -> String {
+        let mut omitted = Vec::new();
+        for name in rules.optional {
+            let is_too_wide = self.width_with(rules, SHORTENED_COLUMNS_MIN) > columns;
+            if is_too_wide && self.remove_column(name) {
+                omitted.push(*name);
+            }
+        }
+
+        if self.shorten_cells(rules, columns) {
+            omitted.push("text after …");
+        }
+
+        let mut text = self.text_within(columns);
+        if !omitted.is_empty() {
+            let note = format!("--wide also shows: {}", omitted.join(", "));
+            text += &table_layout::broken(&note, columns);
+            text.push('\n');
+        }
+        text
+    }
+
+    /// The width of the table if the cells that may be shortened had at most `cell_columns_max`.
+    fn width_with(&self, rules: &Compaction, cell_columns_max: usize) -> usize {
+        let mut total = table_layout::GAP * self.heading.len().saturating_sub(1);
+
+        for (index, name) in self.heading.iter().enumerate() {
+            let cells = self.rows.iter().map(|row| table_layout::width(&row[index]));
+            let mut widest = cells.max().unwrap_or(0);
+            if rules.may_shorten(name) {
+                widest = widest.min(cell_columns_max);
+            }
+            total += widest.max(table_layout::width(name));
+        }
+        total
+    }
+
+    /// Returns whether the table had it.
+    fn remove_column(&mut self, name: &str) -> bool {
+        let Some(index) = self.heading.iter().position(|heading| heading == name) else {
+            return false;
+        };
+
+        self.heading.remove(index);
+        for row in &mut self.rows {
+            row.remove(index);
+        }
+        true
+    }
+
+    /// Shortens the widest cells as little as needed, and returns whether there were any.
+    fn shorten_cells(&mut self, rules: &Compaction, columns: usize) -> bool {
+        let fits = |cell_columns_max| self.width_with(rules, cell_columns_max) <= columns;
+        if fits(usize::MAX) {
+            return false;
+        }
+
+        let fitting = (SHORTENED_COLUMNS_MIN..columns).take_while(|limit| fits(*limit));
+        let Some(limit) = fitting.max() else {
+            // The rows are broken anyway, so they can keep their text.
+            return false;
+        };
+
+        for row in &mut self.rows {
+            for (cell, name) in row.iter_mut().zip(&self.heading) {
+                if rules.may_shorten(name) && table_layout::width(cell) > limit {
+                    *cell = format!("{}…", first_columns(cell, limit - 1));
+                }
+            }
+        }
+        true
     }
 
     fn text_within(mut self, columns: usize) -> String {
@@ -72,6 +162,9 @@ fn first_columns(text: &str, columns_max: usize) -> &str {
 pub(crate) fn shown_identity(uri: &str) -> String {
     screen::choose(identity(uri), uri.to_owned())
 }
+
+/// Less says too little of a model or a location.
+const SHORTENED_COLUMNS_MIN: usize = 16;
 
 #[cfg(test)]
 mod tests {

@@ -19,7 +19,8 @@ use crate::error::Failure;
 use crate::listing::{self, count_line};
 use crate::notices::print_notices;
 use crate::output::{Format, Output, print};
-use crate::text::{Table, beginning};
+use crate::screen;
+use crate::text::{Compaction, Table, beginning};
 use crate::time::local;
 
 /// Which devices, in which order.
@@ -30,6 +31,9 @@ pub(crate) struct ListArguments {
     /// Show the columns of what was declared: vendor, model, gateway, enrolment.
     #[arg(long)]
     declared: bool,
+    /// In a terminal, show all columns, even if a device then takes several lines.
+    #[arg(long)]
+    wide: bool,
     /// Sort by this column.
     #[arg(long, value_name = "COLUMN", value_enum)]
     sort: Option<Order>,
@@ -76,6 +80,8 @@ pub(super) async fn run(
     rows.retain(|row| has_hosts || row.is_enrolled());
     let key = arguments.sort.map(|order| move |it: &&Row| order.key(it));
     listing::sort(&mut rows, key, arguments.reverse);
+
+    let compact_screen = screen::get().filter(|_| !arguments.wide);
     let list = DeviceList {
         rows,
         devices: declared.devices.iter().map(|it| (&*it.id, it)).collect(),
@@ -83,6 +89,7 @@ pub(super) async fn run(
         snapshot: &snapshot,
         is_observed,
         is_for_news: arguments.filter.is_for_news(),
+        line_columns: compact_screen.map(|screen| screen.columns),
     };
     let printed = print(format, &list);
     drop(list);
@@ -125,6 +132,8 @@ struct DeviceList<'a> {
     /// Whether the table has the columns of what was observed.
     is_observed: bool,
     is_for_news: bool,
+    /// The width in which each row is to have one line; `None` for a pipe and with `--wide`.
+    line_columns: Option<usize>,
 }
 
 #[derive(Serialize)]
@@ -161,6 +170,11 @@ impl Output for DeviceList<'_> {
         } else {
             self.declared_table()
         };
+        let table = match self.line_columns {
+            Some(columns) => table.compact_text(&COMPACTION, columns),
+            None => table.text(),
+        };
+
         let shown = self.rows.iter().filter(|row| row.is_enrolled()).count();
         let count = count_line(shown, self.devices.len(), "device");
         match (self.rows.len() - shown) as u64 {
@@ -176,7 +190,7 @@ impl Output for DeviceList<'_> {
 
 impl DeviceList<'_> {
     /// The state is left out where the filter says it, location and kind where no row has one.
-    fn observed_table(&self) -> String {
+    fn observed_table(&self) -> Table {
         let has_other_state = |row: &&Row| !matches!(&*self.state(row), "new" | "unknown");
         let has_state = !self.is_for_news || self.rows.iter().any(has_other_state);
         let has_location = self.rows.iter().any(|row| !row.place.is_empty());
@@ -203,7 +217,7 @@ impl DeviceList<'_> {
         let heading: Vec<String> = shown(OBSERVED_COLUMNS.map(str::to_owned));
         let mut table = Table::new(&heading.iter().map(String::as_str).collect::<Vec<_>>());
         rows.for_each(|cells| table.row(shown(cells)));
-        table.text()
+        table
     }
 
     fn state(&self, row: &Row) -> String {
@@ -227,7 +241,7 @@ impl DeviceList<'_> {
         self.plain.as_ref()?.get(&plain_order_id(&row.id)).copied()
     }
 
-    fn declared_table(&self) -> String {
+    fn declared_table(&self) -> Table {
         let lacks_kind = self.rows.iter().all(|row| row.kind.is_empty());
         let count = DECLARED_COLUMNS.len() - usize::from(lacks_kind);
         let mut table = Table::new(&DECLARED_COLUMNS[..count]);
@@ -252,7 +266,7 @@ impl DeviceList<'_> {
             ];
             table.row(cells[..count].to_vec());
         }
-        table.text()
+        table
     }
 }
 
@@ -265,6 +279,21 @@ fn shortened(text: &str) -> String {
 }
 
 const CELL_LETTERS_MAX: usize = 48;
+
+/// A device's id, state, orders and protection are never shortened or left out.
+const COMPACTION: Compaction = Compaction {
+    shortened: &[
+        "WHAT IT IS",
+        "TALKS TO",
+        "VENDOR",
+        "MODEL",
+        "LOCATION",
+        "KIND",
+    ],
+    optional: &[
+        "KIND", "SEEN BY", "ENROLLED", "TALKS TO", "GATEWAY", "LOCATION",
+    ],
+};
 
 const OBSERVED_COLUMNS: [&str; 9] = [
     "DEVICE",
@@ -295,6 +324,51 @@ const DECLARED_COLUMNS: [&str; 10] = [
 mod tests {
     use super::*;
 
+    fn listed_within(line_columns: Option<usize>) -> String {
+        let row = Row {
+            id: "monitor-icu-1".to_owned(),
+            state: State::Active,
+            what: "Examplix Bedside Monitor 700".to_owned(),
+            seen_by: "hl7 edge-icu".to_owned(),
+            talks_to: "records ORU^R01".to_owned(),
+            protected: "all but the last metre (cable)",
+            place: "ICU, bed 1".to_owned(),
+            kind: "patient monitor".to_owned(),
+            ..Row::default()
+        };
+        let list = DeviceList {
+            rows: vec![&row],
+            devices: HashMap::new(),
+            plain: None,
+            snapshot: &Snapshot::default(),
+            is_observed: true,
+            is_for_news: false,
+            line_columns,
+        };
+        list.text()
+    }
+
+    #[test]
+    fn a_device_has_one_line_in_100_columns_and_what_is_left_out_is_named() {
+        let text = listed_within(Some(100));
+        let lines: Vec<_> = text.lines().collect();
+
+        assert!(lines.iter().all(|it| it.chars().count() <= 100), "{text}");
+        for part in ["monitor-icu-1", "active", "…", "metre (cable)", "bed 1"] {
+            assert!(lines[1].contains(part), "{text}");
+        }
+        let note = "--wide also shows: KIND, SEEN BY, TALKS TO, text after …";
+        assert_eq!(lines[2], note);
+    }
+
+    #[test]
+    fn a_pipe_and_a_wide_terminal_get_every_column() {
+        let piped = listed_within(None);
+
+        assert!(OBSERVED_COLUMNS.iter().all(|name| piped.contains(name)));
+        assert_eq!(listed_within(Some(200)), piped);
+    }
+
     #[test]
     fn an_order_that_may_not_be_enforced_is_listed_as_unconfirmed() {
         for (is_order_unconfirmed, state) in
@@ -313,8 +387,9 @@ mod tests {
                 snapshot: &Snapshot::default(),
                 is_observed: true,
                 is_for_news: false,
+                line_columns: None,
             };
-            let table = list.observed_table();
+            let table = list.observed_table().text();
             assert!(table.contains(state), "{table}");
         }
     }
