@@ -6,6 +6,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Output, Stdio};
 
+use common::version::VERSION;
 use serde_json::{Value, json};
 
 use crate::collector::page;
@@ -64,8 +65,12 @@ fn every_page_of_a_running_stack_has_help_texts_and_passes_promtool() {
         let count = |kind| metrics.matches(kind).count();
         assert!(count("# TYPE ") > 5, "{metrics}");
         assert_eq!(count("# HELP "), count("# TYPE "), "{metrics}");
+        assert!(metrics.contains(&format!(",version=\"{VERSION}\"}} 1\n")));
         assert_accepted(&["check", "metrics"], metrics);
     }
+
+    let versions = format!("version {VERSION}: node-1, core, edge, collector\n");
+    readiness::until_printed(&stack, "cluster status", &versions);
 }
 
 #[test]
