@@ -258,6 +258,15 @@ pub const BRIDGE_BLOCKED: &str = "BRIDGE_BLOCKED";
 /// The reason in a box's health while a flush of nftables would let its device pass in plain text.
 pub const NO_BACKSTOP: &str = "NO_BACKSTOP";
 
+/// The reason in a gateway's health while another firewall on its host drops traffic of routes.
+pub const HOST_FIREWALL: &str = "HOST_FIREWALL";
+
+/// The reason in a box's health while its rules apply to the wrong port.
+pub const CABLES_SWAPPED: &str = "CABLES_SWAPPED";
+
+/// The reason in a core's health while its ledger does not begin with the cluster's anchor.
+pub const LEDGER_DIVERGED: &str = "LEDGER_DIVERGED";
+
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 

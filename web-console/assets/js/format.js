@@ -66,6 +66,7 @@ export function dateTime(ms) {
 const REASONS = {
   ARCHIVE_MISSING: "its archive is missing, so messages wait on its own disk",
   ARCHIVE_DAMAGED: "its archive has lost files",
+  LEDGER_DIVERGED: "its archive differs from what the cluster has recorded",
   STATE_MISSING: "its state folder is not the one that it used before",
   ARCHIVE_STALLED: "the archive cannot be written",
   ANSWER_DROPPED: "answers of the server were dropped",

@@ -26,6 +26,7 @@ pub(super) enum Cause {
     ArchiveMissing,
     /// The archive lacks a closed segment or a side-car.
     ArchiveDamaged,
+    LedgerDiverged,
     StateMissing,
     StaleAddress,
     /// A floating address cannot move to or from this host.
@@ -33,9 +34,10 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 30] = [
+    pub(super) const ALL: [Self; 31] = [
         Self::ArchiveMissing,
         Self::ArchiveDamaged,
+        Self::LedgerDiverged,
         Self::StateMissing,
         Self::NoBackstop,
         Self::NoFailover,
@@ -92,6 +94,7 @@ impl Cause {
             | Self::NoFailover
             | Self::ArchiveMissing
             | Self::ArchiveDamaged
+            | Self::LedgerDiverged
             | Self::StateMissing
             | Self::StaleAddress => AT_RISK,
         }
@@ -101,16 +104,17 @@ impl Cause {
         match self {
             Self::Revoked => "DENIED",
             Self::Firewall(RulesFault::Unconfirmed) => routes::FIREWALL_UNCONFIRMED,
-            Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => "CABLES_SWAPPED",
+            Self::Firewall(RulesFault::Bridge(BridgeFault::Swapped)) => routes::CABLES_SWAPPED,
             Self::Firewall(
                 RulesFault::MaybeDropped | RulesFault::SomeDropped | RulesFault::AllDropped,
-            ) => "HOST_FIREWALL",
+            ) => routes::HOST_FIREWALL,
             Self::BridgeBlocked => routes::BRIDGE_BLOCKED,
             Self::NoBackstop => routes::NO_BACKSTOP,
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoFailover => "NO_FAILOVER",
             Self::ArchiveMissing => "ARCHIVE_MISSING",
             Self::ArchiveDamaged => "ARCHIVE_DAMAGED",
+            Self::LedgerDiverged => routes::LEDGER_DIVERGED,
             Self::StateMissing => "STATE_MISSING",
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
@@ -185,6 +189,7 @@ impl Cause {
             }
             Self::ArchiveMissing | Self::StateMissing => "see `ward store list` on its host",
             Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
+            Self::LedgerDiverged => "see `ward archive verify`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
             Self::NoAddress(_) => {
                 "this host no longer has the address that it listens on for them; see `ip address`"

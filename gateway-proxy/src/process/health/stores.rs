@@ -2,11 +2,18 @@
 
 use std::sync::Arc;
 
+use common::status::Status;
+
 use super::{Cause, Health};
 
 impl Health {
     pub(crate) fn set_state_fault(&self, sentence: Option<String>) {
         self.0.state_fault.store(sentence.map(Arc::new));
+    }
+
+    /// `None` without an archive.
+    pub(crate) fn ledger_status(&self) -> Option<Status> {
+        self.0.archive.load_full().map(|it| it.ledger_status())
     }
 
     /// Each with its sentence.
@@ -17,8 +24,11 @@ impl Health {
         let damage = self.0.archive.load_full().and_then(|it| it.damage());
         let damage = damage.map(|sentence| (Cause::ArchiveDamaged, sentence));
 
+        let ledger = self.ledger_status().filter(Status::is_bad);
+        let ledger = ledger.map(|status| (Cause::LedgerDiverged, Arc::new(status.to_string())));
+
         let state = self.0.state_fault.load_full();
         let state = state.map(|sentence| (Cause::StateMissing, sentence));
-        archive.into_iter().chain(damage).chain(state)
+        archive.into_iter().chain(damage).chain(ledger).chain(state)
     }
 }

@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
 use common::known_store::KnownStore;
 
 use common::ids::DeviceId;
+use common::status::Status;
 use envelope::segment::{SegmentFormat, Summary};
 
 use super::backpressure::Backpressure;
@@ -30,6 +32,8 @@ pub struct SegmentFolder {
     pub(super) known: Option<KnownStore>,
     pub(super) fault: Arc<ArcSwapOption<String>>,
     pub(super) damage: Arc<ArcSwapOption<String>>,
+    /// The anchor job's last result, and its time.
+    pub(super) ledger_check: Arc<ArcSwapOption<(Status, Instant)>>,
     pub(super) awaits_space: Arc<AtomicBool>,
     /// Devices that were found in closed segments, until they are taken.
     pub(super) archived_devices: Arc<Mutex<HashSet<DeviceId>>>,
@@ -59,6 +63,24 @@ impl SegmentFolder {
 
     pub(crate) fn set_damage(&self, sentence: Option<String>) {
         self.damage.store(sentence.map(Arc::new));
+    }
+
+    /// Whether the ledger agrees with the cluster's anchor. It does not block.
+    pub fn ledger_status(&self) -> Status {
+        let last = self.ledger_check.load_full();
+        match last.as_deref() {
+            None => Status::unknown("the ledger has not been checked yet"),
+            // The job may hang on the disk or the KMS, so good news expires.
+            Some((Status::Good(evidence), at)) => {
+                Status::observed(evidence.seen(), Some(at.elapsed()), LEDGER_CHECK_AGE_MAX)
+            }
+            Some((status, _)) => status.clone(),
+        }
+    }
+
+    pub(crate) fn set_ledger_status(&self, status: Status) {
+        let check = (status, sys::clock::monotonic());
+        self.ledger_check.store(Some(Arc::new(check)));
     }
 
     /// Whether the folder is the gateway's archive, and has all of it. A job checks that before
@@ -173,3 +195,6 @@ impl SegmentFolder {
 
 /// Prevents that two gateways write into one folder.
 pub(super) const LOCK: &str = "lock";
+
+/// The anchor job checks every second.
+const LEDGER_CHECK_AGE_MAX: Duration = Duration::from_secs(60);

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! ledger ──▶ begins with what the cluster has? ──yes──▶ send what follows, 256 entries at a time
-//!                       └──no──▶ an error, a metric, a refusal in the cluster's audit log
+//!                       └──no──▶ a fault, a metric, a refusal in the cluster's audit log
 //! ```
 
 mod metrics;
@@ -14,6 +14,7 @@ mod work;
 use std::io;
 use std::time::Duration;
 
+use common::status::Status;
 use tokio::sync::watch;
 use work::AnchorWorker;
 
@@ -42,10 +43,14 @@ struct OwnLedger<K> {
 
 impl<K: Kms + 'static> Worker for OwnLedger<K> {
     fn run_once(&mut self) -> Duration {
-        if self.segments.is_available() {
-            self.worker.run_once()
-        } else {
-            work::PAUSE
+        if !self.segments.is_available() {
+            let status = Status::unknown("the archive is missing");
+            self.segments.set_ledger_status(status);
+            return work::PAUSE;
         }
+
+        let pause = self.worker.run_once();
+        self.segments.set_ledger_status(self.worker.status());
+        pause
     }
 }

@@ -194,6 +194,10 @@ fn a_ledger_restored_from_an_older_copy_is_reported_and_never_anchored() {
     assert_eq!(found(&rig, &cluster).anchor, Some(Anchor::Rewritten));
     assert_eq!(cluster.check(&rig).unwrap(), AnchorState::Diverged);
     assert_eq!(cluster.refused(), 2, "and the cluster was told so");
+
+    let mut worker = AnchorWorker::new(rig.path(), cluster.clone());
+    worker.check().unwrap();
+    assert!(worker.status().is_bad());
 }
 
 // Mutation: a deletion that is not in the ledger is entered by the next start.
@@ -272,7 +276,9 @@ fn a_restored_cluster_gets_the_entries_that_it_has_lost_without_an_alarm() {
             .map(|it| it.chain.entries)
     };
     let mut worker = AnchorWorker::new(rig.path(), cluster.clone());
+    assert!(!worker.status().is_good());
     assert_eq!(worker.check().unwrap(), AnchorState::Done);
+    assert!(worker.status().is_good());
     let before = anchored().unwrap();
 
     cluster.0.lock().unwrap().restore();

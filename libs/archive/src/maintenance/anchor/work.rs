@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use common::error::Error;
 use common::generation::Generation;
 use common::reason::Reason;
+use common::status::Status;
 use envelope::id::ArchiveId;
 use envelope::segment::{
     LEDGER_HEADER_BYTES, LEDGER_PART_ENTRIES, LEDGER_RECORD_BYTES, LedgerChain,
@@ -33,6 +34,8 @@ pub(super) struct AnchorWorker<K> {
     behind: Option<Instant>,
     /// Whether the present failure is in the log.
     failure_logged: bool,
+    /// The result of the last comparison that was completed.
+    is_diverged: bool,
 }
 
 /// What a check has found.
@@ -62,6 +65,7 @@ impl<K: Kms> AnchorWorker<K> {
             generation: Generation::FIRST,
             behind: None,
             failure_logged: false,
+            is_diverged: false,
         }
     }
 
@@ -89,6 +93,22 @@ impl<K: Kms> AnchorWorker<K> {
         result
     }
 
+    /// What the last check has shown.
+    pub(super) fn status(&self) -> Status {
+        if self.is_diverged {
+            let cause = "the archive's ledger diverges from the cluster's anchor";
+            return Status::bad(cause, "run `ward archive verify`");
+        }
+
+        // A check reads only a ledger that has grown, and so passes one that was cut short.
+        match (self.anchored, self.entries()) {
+            (Some(anchored), Ok(entries)) if anchored.entries <= entries => {
+                Status::observed_now("the cluster had the ledger's entries")
+            }
+            (_, _) => Status::unknown("the ledger could not be compared with its anchor"),
+        }
+    }
+
     fn follow(&mut self) -> Result<AnchorState, Error> {
         let generation = self.kms.generation();
         if std::mem::replace(&mut self.generation, generation) != generation {
@@ -114,6 +134,7 @@ impl<K: Kms> AnchorWorker<K> {
             // A restore has taken the anchor back between two requests.
             return self.follow();
         }
+        self.is_diverged = diverged;
         metrics::diverged(diverged);
         Ok(if diverged {
             AnchorState::Diverged
