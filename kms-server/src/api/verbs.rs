@@ -65,7 +65,7 @@ services! {
     v1::cluster_service_server::{ClusterService, ClusterServiceServer},
     Unsealed, REQUEST_BYTES_MAX {
         get_cluster_status(GetClusterStatusRequest) -> GetClusterStatusResponse:
-            Status = cluster::status::status;
+            Status = routes::cluster_status::with_routes;
         announce_gateway(AnnounceGatewayRequest) -> AnnounceGatewayResponse:
             Forward = cluster::announce_gateway::announce;
         list_authorities(ListAuthoritiesRequest) -> ListAuthoritiesResponse:
@@ -80,6 +80,7 @@ services! {
             Forward = gateways::anchor::anchor;
         report_orders(ReportOrdersRequest) -> ReportOrdersResponse:
             Forward = gateways::orders::report;
+        report_run(ReportRunRequest) -> ReportRunResponse: Forward = gateways::runs::report;
     }
     // Gateways report and rewrap much in one request.
     v1::rewrap_service_server::{RewrapService, RewrapServiceServer}, Unsealed, BATCH_BYTES_MAX {

@@ -39,7 +39,7 @@ pub(super) fn assess(status: &GetClusterStatusResponse, now_ms: u64) -> Vec<(Sub
         verdicts.push((Subject::KeyBackups, problem.into()));
     }
 
-    if let Some(problem) = schedule_problem(backups) {
+    if let Some(problem) = schedule_problem(status, backups) {
         verdicts.push((Subject::BackupSchedule, problem.into()));
     }
 
@@ -74,7 +74,7 @@ fn judge_coverage(coverage: BackupCoverage) -> Verdict {
     }
 }
 
-fn schedule_problem(backups: &BackupStatus) -> Option<Problem> {
+fn schedule_problem(status: &GetClusterStatusResponse, backups: &BackupStatus) -> Option<Problem> {
     let target = Some(backups.target.clone()).filter(|target| !target.is_empty());
 
     // The failure may be the leader's, while the node that answered has no target.
@@ -82,5 +82,11 @@ fn schedule_problem(backups: &BackupStatus) -> Option<Problem> {
         let failure = backups.failure.clone();
         return Some(Problem::BackupFailing { target, failure });
     }
-    target.is_none().then_some(Problem::NoBackupSchedule)
+    (!is_scheduled(status)).then_some(Problem::NoBackupSchedule)
+}
+
+/// Whether any node has `[backup]`, which need not be the one that answered.
+pub(super) fn is_scheduled(status: &GetClusterStatusResponse) -> bool {
+    let has_target = status.backups.iter().any(|it| !it.target.is_empty());
+    has_target || status.nodes.iter().any(|it| it.backup_status.is_some())
 }

@@ -88,8 +88,11 @@ fn reported_faults(condition: &GatewayCondition) -> Problem {
         devices: condition.devices,
         lasts: Duration::from_millis(fault.for_ms),
     };
-    let faults: Vec<_> = condition.faults.iter().map(fault).collect();
+    problem_of(condition.faults.iter().map(fault).collect())
+}
 
+/// The problem of a gateway with these faults, of which there is at least one.
+pub(super) fn problem_of(faults: Vec<GatewayFault>) -> Problem {
     let is_unconfirmed = |fault: &GatewayFault| fault.reason == FIREWALL_UNCONFIRMED;
     if faults.iter().all(is_unconfirmed) {
         Problem::FirewallUnconfirmed(faults)

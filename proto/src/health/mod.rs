@@ -5,9 +5,13 @@
 //! beside the contract because nodes and clients share that message, and no crate above it.
 //!
 //! A new kind of problem is a variant in `problem.rs`, with its severity and its sentence, and a
-//! check in the file of its subject.
+//! check in the file of its subject. `check.rs` sums everything up by [`Area`].
 
+mod area;
 mod backups;
+mod check;
+#[cfg(test)]
+mod check_tests;
 mod disks;
 mod floating;
 mod gateways;
@@ -24,6 +28,8 @@ use std::collections::BTreeMap;
 use common::status::Status;
 use common::text::first_of;
 
+pub use self::area::{Area, AreaState, AreaVerdict};
+use self::check::Findings;
 pub use self::disks::{ClusterDisks, disk_verdict};
 pub use self::floating::{UnassignedAddresses, holders};
 pub use self::gateways::gateway_runs;
@@ -41,6 +47,7 @@ pub struct Health {
     verdicts: BTreeMap<Subject, Verdict>,
     backup_coverage: Option<BackupCoverage>,
     disks: ClusterDisks,
+    findings: Findings,
     programs: ClusterPrograms,
 }
 
@@ -59,11 +66,24 @@ impl Health {
         verdicts.extend(seals::assess(status));
 
         Self {
+            findings: Findings::collect(status, &verdicts, &disks),
             verdicts,
             disks,
             programs: ClusterPrograms::reported(status),
             backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
         }
+    }
+
+    /// The verdict on a whole area. `name_of` names a node by its member id.
+    #[must_use]
+    pub fn area(&self, area: Area, name_of: impl Fn(u64) -> String) -> AreaVerdict {
+        self.findings.verdict(area, name_of)
+    }
+
+    /// Whether backups work, for summaries. Changes that wait for the next one do not count.
+    #[must_use]
+    pub fn backups(&self) -> AreaVerdict {
+        self.findings.lasting_backup_problems()
     }
 
     /// All verdicts, in the order of [`Subject`].

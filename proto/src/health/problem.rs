@@ -93,6 +93,13 @@ pub enum Problem {
     SealsUnreported,
     NoAutomaticSeal,
 
+    /// The process runs `own`, and the node that answered runs `other`.
+    VersionDiffers {
+        own: String,
+        other: String,
+    },
+    ProgramReplaced,
+
     /// A check that arrives as a status, such as a node's check of the seals, has failed.
     CheckFailed {
         cause: String,
@@ -140,6 +147,8 @@ impl Problem {
             | Self::UnsavedKeys { .. }
             | Self::NoBackupSchedule
             | Self::ArchivesWithoutStore(_)
+            | Self::VersionDiffers { .. }
+            | Self::ProgramReplaced
             | Self::NoAutomaticSeal => Severity::Warning,
         }
     }
@@ -157,6 +166,13 @@ impl Problem {
             }
             Self::SealedByHand { .. } => "no key is used until `ward unseal`",
             Self::DiskLow(_) | Self::DiskFull(_) => DISK_REMEDY,
+            Self::NoBackupSchedule => "add [backup] to the node.toml of every node",
+            Self::LeaseUnknown => "start it, or revoke it if it is out of use",
+            Self::FirewallUnconfirmed(_) => "enable ward-gateway-rules-follow on its host",
+            Self::ConditionUnreported => "upgrade it, so that it reports its condition",
+            Self::BackupsUnreported | Self::SealsUnreported => "upgrade the nodes",
+            Self::VersionDiffers { .. } => "complete the upgrade",
+            Self::ProgramReplaced => "restart it, or run `ward gateway upgrade` for a gateway",
             Self::CheckFailed { remedy, .. } => remedy,
             _ => "",
         }
@@ -210,6 +226,9 @@ impl fmt::Display for Problem {
             Self::NodeSealed { hint } => &format!("it is sealed: {hint}"),
             Self::SealsUnreported => "the node did not report whether the nodes can unseal",
             Self::NoAutomaticSeal => "none is automatic: after a restart, people must enter shares",
+
+            Self::VersionDiffers { own, other } => &format!("it runs {own}, and a node {other}"),
+            Self::ProgramReplaced => "it still runs a program whose file was replaced",
 
             Self::CheckFailed { cause, .. } => cause,
             Self::CheckUnconfirmed { missing } => missing,

@@ -531,7 +531,10 @@ fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
 
 fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure> {
     match verb {
-        ClusterVerb::Status => call_kms(global, cluster::status::run(global)),
+        ClusterVerb::Status(check) => {
+            let global = cluster::local_node::or_local_node(global)?;
+            call_kms(&global, cluster::status::run(&global, check))
+        }
         ClusterVerb::TransferLeadership(whom) => {
             call_kms(global, cluster::transfer::run(global, whom))
         }

@@ -17,7 +17,7 @@ use ward_proto::v1::{
     LeaderContact, ManualSeal, NodeRole, NodeStatus,
 };
 
-use super::{address_conflicts, assess, certificates, health, node_status, security};
+use super::{address_conflicts, assess, certificates, clones, health, node_status, security};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -52,9 +52,9 @@ pub(crate) async fn status(
         let is_other = |id: &str| index.group_of(id).is_some_and(|group| group != own);
         status.gateways.retain(|it| !is_other(&it.gateway_id));
     });
-    if call.caller.role != Role::Operator {
+    if !is_for_operations(call) {
         redact(&mut status);
-    } else if request.with_security && knows_policies {
+    } else if request.with_security && knows_policies && call.caller.role == Role::Operator {
         status.security = Some(security::review(call, &status.nodes).await);
     }
     if let Some(backups) = &mut status.backups {
@@ -63,7 +63,13 @@ pub(crate) async fn status(
     Ok(status)
 }
 
-/// Removes what only operators may see: it names keys, devices, legal holds, seals and files.
+/// Whether the caller gets the whole status. A node gets all of it from its peers anyway, and its
+/// identity is the only one on its host once the first operator is revoked.
+pub(crate) fn is_for_operations(call: &RequestContext) -> bool {
+    matches!(call.caller.role, Role::Operator | Role::Node)
+}
+
+/// Removes what names keys, devices, legal holds, seals and files.
 fn redact(status: &mut GetClusterStatusResponse) {
     (status.seal_status, status.generation_status) = (None, None);
     status.lacks_automatic_seal = None;
@@ -157,6 +163,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         gateways,
         groups: Vec::new(),
         security: None,
+        route_counts: None,
         leader_contact: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
@@ -178,13 +185,14 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
     node.replica.read(|index| {
         let group_of = |id: &str| index.group_of(id).unwrap_or(id).to_owned();
         address_conflicts::add_faults(&mut status.gateways, group_of);
+        clones::add_faults(index, &mut status.gateways);
     });
     status
 }
 
 /// Why a route that its gateways have applied may still not be in force.
 pub(crate) struct Outages {
-    /// The gateways that no node knows to run.
+    /// The gateways that no node knows to run, and those for which a clone may have reported.
     pub(crate) absent: BTreeSet<String>,
     pub(crate) unassigned: UnassignedAddresses,
 }
@@ -225,9 +233,14 @@ pub(crate) async fn outages(node: &NodeContext) -> Outages {
     outages_in(node, &status)
 }
 
-fn outages_in(node: &NodeContext, status: &GetClusterStatusResponse) -> Outages {
-    let all = status.gateways.iter();
-    let absent = all.filter(|gateway| !gateway.health.as_ref().is_some_and(gateway_runs));
+pub(crate) fn outages_in(node: &NodeContext, status: &GetClusterStatusResponse) -> Outages {
+    let is_cloned = |id: &str| {
+        node.replica
+            .read(|index| index.gateway_runs(id).is_cloned())
+    };
+    let absent = status.gateways.iter().filter(|gateway| {
+        !gateway.health.as_ref().is_some_and(gateway_runs) || is_cloned(&gateway.gateway_id)
+    });
 
     Outages {
         absent: absent.map(|gateway| gateway.gateway_id.clone()).collect(),

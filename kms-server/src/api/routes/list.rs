@@ -13,6 +13,7 @@ use ward_proto::v1;
 
 use super::reverse_table;
 use crate::api::cluster::status::{Outages, outages};
+use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::route_entries::{decode, name_of};
@@ -35,6 +36,33 @@ pub(crate) async fn list(
         .replica
         .read(|index| page(index, &outages, &request))?;
     Ok(ListRoutesResponse { applied, ..page })
+}
+
+/// Counts all entries by their state, for the cluster's status.
+pub(super) fn counts(node: &NodeContext, outages: &Outages) -> Result<v1::RouteCounts, ApiError> {
+    let mut counts = v1::RouteCounts::default();
+    let mut request = ListRoutesRequest::default();
+    loop {
+        let listed = node.replica.read(|index| page(index, outages, &request))?;
+        let services = listed.services.iter().map(|it| &it.status);
+        let routes = listed.routes.iter().map(|it| &it.status);
+        let reverse = listed.reverse_routes.iter().map(|it| &it.status);
+
+        for entry in services.chain(routes).chain(reverse).flatten() {
+            if !entry.errors.is_empty() {
+                counts.failed += 1;
+            } else if !entry.pending.is_empty() {
+                counts.pending += 1;
+            } else {
+                counts.in_force += 1;
+            }
+        }
+
+        if listed.next_page_token.is_empty() {
+            return Ok(counts);
+        }
+        request.page_token = listed.next_page_token;
+    }
 }
 
 fn page(

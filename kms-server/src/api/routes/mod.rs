@@ -2,6 +2,7 @@
 
 pub(crate) mod change;
 mod check;
+pub(crate) mod cluster_status;
 mod contained;
 mod fields;
 pub(crate) mod follow;

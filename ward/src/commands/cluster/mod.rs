@@ -2,11 +2,13 @@
 
 pub(crate) mod archive_format;
 pub(crate) mod backups;
+pub(crate) mod check;
 pub(crate) mod confirm_time;
 mod disks;
 mod failed_routes;
 mod groups;
 mod health;
+pub(crate) mod local_node;
 pub(crate) mod status;
 pub(crate) mod transfer;
 mod versions;
@@ -20,7 +22,7 @@ use crate::gateway_revocation::RevokeGatewayArguments;
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterVerb {
     /// Show leader, nodes and gateways, their problems, and how many nodes may fail.
-    Status,
+    Status(check::CheckArguments),
     /// Make another node the leader, before you work on the host of this one.
     #[command(alias = "transfer")]
     TransferLeadership(TransferArguments),
@@ -42,6 +44,8 @@ pub(crate) enum ClusterVerb {
     RevokeGateway(RevokeGatewayArguments),
     /// State that the former host of a revoked or replaced gateway is off, so that orders wait for
     /// it no longer.
+    ///
+    /// For a gateway with the fault IDENTITY_SHARED, it states that only one of its hosts is left.
     ///
     /// Ward cannot check this. Asks for confirmation at a terminal.
     ConfirmGatewayOff(RevokeGatewayArguments),

@@ -12,6 +12,7 @@ use kms_client::model::{
 use net::identity::{NodeId, Role};
 use serde::Serialize;
 
+use super::check::{CheckArguments, CheckView};
 use super::groups::{self, GroupView};
 use super::{backups, disks, failed_routes, health};
 use crate::arguments::GlobalOptions;
@@ -25,13 +26,24 @@ use crate::text::Table;
 use crate::time::shown;
 
 /// Shows leader, health, nodes and gateways.
-pub(crate) async fn run(global: &GlobalOptions) -> Result<(), Failure> {
+pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Result<(), Failure> {
     let client = client(global)?;
     let (report, review) = client.cluster_report_with_security().await?;
     let has_leader = answering_leader(report.status.leader, report.status.health).is_some();
     let can_read_routes = client.id().role() == Role::Operator && has_leader;
     let names = NodeNames::load(&global.data_dir)?;
+
+    let name_of = |id| name(names.number_of(id), id);
+    let check = arguments.evaluate(&report.health, client.id().role(), &name_of);
     let mut view = StatusView::new(report, review.warnings, &names);
+
+    // A check is polled, so it makes no audited read.
+    if let Some(check) = check {
+        let result = check.result();
+        view.check = Some(check);
+        return print(global.format(), &view).and(result);
+    }
+
     // Otherwise the line of the gateways has no good news to correct.
     if can_read_routes && view.gateway_status.is_good() {
         view.route_status = failed_routes::status(&client).await;
@@ -87,6 +99,9 @@ struct StatusView {
     generation_status: Option<Status>,
     /// What one person or one copied file can do.
     warnings: Vec<SecurityWarning>,
+    /// Only with `--check`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    check: Option<CheckView>,
     #[serde(skip)]
     summary: String,
     #[serde(skip)]
@@ -200,6 +215,7 @@ impl StatusView {
             disk_status: disks::status(health, name_of),
             disk_text: disks::text(health, name_of),
             route_status: None,
+            check: None,
             seal_status: report.seal_status.and(status_of(Subject::AutomaticSeals)),
             generation_status: status_of(Subject::Generation),
             warnings,
@@ -355,6 +371,10 @@ fn name(number: Option<u64>, node_id: u64) -> String {
 
 impl Output for StatusView {
     fn text(&self) -> String {
+        if let Some(check) = &self.check {
+            return check.text();
+        }
+
         let leader = match self.leader {
             Some(id) => format!("node-{id}"),
             None => "none known".to_owned(),

@@ -1,0 +1,24 @@
+//! GetClusterStatus with the counts of routes, whose states depend on the rest of that status.
+
+use ward_proto::v1::{GetClusterStatusRequest, GetClusterStatusResponse};
+
+use super::list::counts;
+use crate::api::cluster::status::{is_for_operations, outages_in, status};
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+
+/// The counts name nothing, so a monitoring job can poll them without an audit record.
+pub(crate) async fn with_routes(
+    call: &RequestContext,
+    request: GetClusterStatusRequest,
+) -> Result<GetClusterStatusResponse, ApiError> {
+    let is_requested = request.with_security && !request.addresses_only;
+    let mut response = status(call, request).await?;
+
+    if is_requested && is_for_operations(call) {
+        // The status must work when nothing else does. Without counts, the routes are unknown.
+        let outages = outages_in(&call.node, &response);
+        response.route_counts = counts(&call.node, &outages).ok();
+    }
+    Ok(response)
+}
