@@ -6,7 +6,7 @@ pub struct Block {
     /// The user; none for the user of the services.
     pub user: Option<String>,
     pub script: String,
-    /// The page, and the line on which it begins: `docs/start/install.md:37`.
+    /// The page, and the line on which it begins: `docs/start/by-hand.md:37`.
     pub location: String,
 }
 

@@ -22,7 +22,7 @@ const HOSTS: [(&str, &str); 5] = [
 /// The pages whose blocks name hosts, in reading order: each continues from the state after the
 /// former ones.
 const PAGES: [&str; 5] = [
-    "start/install.md",
+    "start/by-hand.md",
     "keys/access.md",
     "keys/keys.md",
     "keys/archive.md",

@@ -266,7 +266,7 @@ fn progress_follows_the_loaded_rules(site: &Site, listen: SocketAddr) {
     until_complete(false);
 }
 
-/// docs/start/install.md says that settings can be checked at any time: the ports of a process that
+/// docs/start/by-hand.md says that settings can be checked at any time: the ports of a process that
 /// runs are then its own.
 fn checks_find_no_fault_in_what_runs(stack: &Stack) {
     for (verb, name, file) in [

@@ -1,5 +1,5 @@
 //! What `ward init`, `ward enroll`, `--check` and `ward doctor` print when something is wrong. The
-//! successful case is docs/start/install.md, which cluster-tests runs.
+//! successful case is docs/start/by-hand.md, which cluster-tests runs.
 
 use std::path::Path;
 use std::process::{Command, Output};
