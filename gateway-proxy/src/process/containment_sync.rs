@@ -20,6 +20,7 @@ use common::error::Error;
 use common::ids::{DeviceId, GatewayId};
 use futures::{StreamExt, stream};
 use kms_client::Client;
+use kms_client::client::GatewayRun;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::task::AbortOnDrop;
 use tokio::sync::{Notify, watch};
@@ -173,9 +174,15 @@ impl ContainmentSync {
             .store(true, Ordering::Relaxed);
         let follower = Arc::clone(&self.follower);
         let state_writer = Arc::clone(&self.state_writer);
-        let acknowledging = async move { follower.acknowledge(&predecessors).await };
+
+        // A new run also after a failed handover: the former one would count as a second host.
+        let run = Arc::new(self.follower.client.begin_run());
+        let reporting = report_run(Arc::clone(&run));
+        let acknowledging = async move { follower.acknowledge(&run, &predecessors).await };
+
         let tasks = Arc::clone(&self.follower);
         vec![
+            spawn_owned("run reports", reporting),
             spawn_owned("acknowledgements", acknowledging),
             spawn_owned("port", async move { tasks.port.run().await }),
             spawn_owned("containment keeper", async move {
@@ -257,7 +264,7 @@ impl SyncTasks {
     }
 
     /// Acknowledges each order that is enforced, until the KMS has confirmed.
-    async fn acknowledge(&self, predecessors: &DrainingProcesses) {
+    async fn acknowledge(&self, run: &GatewayRun, predecessors: &DrainingProcesses) {
         loop {
             let mut due = self.device_table.due();
             // Orders of a former generation are reported instead.
@@ -266,7 +273,7 @@ impl SyncTasks {
                 // The KMS knows one gateway: none of its processes may forward any more.
                 predecessors.wait_enforced(&order).await
                     && self.port.is_enforced(&order.device).await
-                    && self.acknowledge_one(&order).await
+                    && self.acknowledge_one(run, &order).await
             });
             let acknowledged: Vec<bool> = acknowledged
                 .buffer_unordered(ACKNOWLEDGEMENTS_MAX)
@@ -280,12 +287,10 @@ impl SyncTasks {
         }
     }
 
-    async fn acknowledge_one(&self, order: &OrderId) -> bool {
+    async fn acknowledge_one(&self, run: &GatewayRun, order: &OrderId) -> bool {
         let device = &order.device;
         let epoch = order.epoch;
-        let acknowledged =
-            self.client
-                .acknowledge_containment_in(order.generation, device.as_str(), epoch);
+        let acknowledged = run.acknowledge_containment(order.generation, device.as_str(), epoch);
         match acknowledged.await {
             Ok(()) => {
                 telemetry::order_acknowledged("told");
@@ -345,6 +350,15 @@ impl StateWriter {
         self.changed.notify_one();
         false
     }
+}
+
+/// Lets the cluster notice another host with this identity. Leases do not wait for it.
+async fn report_run(run: Arc<GatewayRun>) {
+    run.report_loop(not_reported).await;
+}
+
+fn not_reported(error: &Error) {
+    kms_fault("this run is not recorded yet", error);
 }
 
 /// Evaluates policies for all live flows on another thread: the control runtime has one, which

@@ -125,6 +125,7 @@ impl ClientBuilder {
             expects_reports: false.into(),
             refresh: std::sync::Mutex::new(None),
             ended: EndedIncarnations::default(),
+            listed_runs: tokio::sync::watch::Sender::new(None),
         };
         Ok(Client {
             inner: Arc::new(inner),

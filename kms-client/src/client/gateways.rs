@@ -54,7 +54,7 @@ impl Client {
     }
 
     /// States that the former host of a revoked or replaced gateway is off, so that orders wait for
-    /// it no longer. An operator verb.
+    /// it no longer; of a cloned gateway, that only one host is left. An operator verb.
     ///
     /// # Errors
     ///
@@ -155,6 +155,8 @@ impl Client {
             }
         });
         let (response, sent_at) = response.await?;
+        self.inner.listed_runs.send_replace(response.runs);
+
         let lease = Lease {
             index: response.index,
             sent_at,
@@ -196,6 +198,7 @@ impl Client {
             generation: generation.number(),
             device_id: device_id.into(),
             epoch,
+            run_id: 0,
         };
         self.call(request).await.map(drop)
     }

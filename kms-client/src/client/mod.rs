@@ -41,6 +41,7 @@ mod renew;
 mod reverse_routes;
 mod rewraps;
 mod routes;
+mod runs;
 mod seals;
 mod secrets;
 mod security;
@@ -70,6 +71,7 @@ use common::error::Error;
 pub use identify::identify_node;
 pub use key_stream::KeyStream;
 use net::identity::{Endpoint, FormerIncarnations, Identity, IdentityDir, SpiffeId};
+pub use runs::GatewayRun;
 use rustls_pki_types::CertificateDer;
 use sys::task::AbortOnDrop;
 use ward_proto::v1;
@@ -111,6 +113,8 @@ struct Inner {
     refresh: Mutex<Option<AbortOnDrop<()>>>,
     generation: Arc<SeenGeneration>,
     ended: EndedIncarnations,
+    /// The runs of this gateway, as its last lease has listed them.
+    listed_runs: tokio::sync::watch::Sender<Option<v1::GatewayRuns>>,
 }
 
 impl Client {

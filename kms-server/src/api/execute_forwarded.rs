@@ -10,7 +10,7 @@ use crate::api::cluster::announce_gateway;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedResult, ForwardedWrite};
-use crate::api::gateways::{anchor, containment, orders};
+use crate::api::gateways::{anchor, containment, orders, runs};
 use crate::api::identities::{issue, join, stored_certificate};
 use crate::api::logins::login;
 use crate::api::request::RequestContext;
@@ -29,11 +29,8 @@ async fn call_handler(
     write: ForwardedWrite,
 ) -> Result<(ForwardedResult, u64), ApiError> {
     let call = |caller: ForwardedCaller| -> Result<RequestContext, ApiError> {
-        Ok(RequestContext::on_behalf(
-            node,
-            caller.verified()?,
-            caller.peer,
-        ))
+        let verified = caller.verified()?;
+        Ok(RequestContext::on_behalf(node, verified, caller.peer))
     };
     match write {
         ForwardedWrite::IssueCertificate(caller, request) => {
@@ -61,8 +58,16 @@ async fn call_handler(
             Ok((ForwardedResult::LoggedIn(result), index))
         }
         ForwardedWrite::AcknowledgeContainment(caller, acknowledgement) => {
-            let index = containment::on_leader(&call(caller)?, &acknowledgement).await?;
+            let index = containment::on_leader(&call(caller)?, &acknowledgement, None).await?;
             Ok((ForwardedResult::Acknowledged, index))
+        }
+        ForwardedWrite::AcknowledgeByRun(caller, order, run_id) => {
+            let index = containment::on_leader(&call(caller)?, &order, Some(run_id)).await?;
+            Ok((ForwardedResult::Acknowledged, index))
+        }
+        ForwardedWrite::ReportRun(caller, command) => {
+            let index = runs::on_leader(&call(caller)?, command).await?;
+            Ok((ForwardedResult::Reported, index))
         }
         ForwardedWrite::ReportArchive(caller, report) => {
             let index = report::on_leader(&call(caller)?, report).await?;

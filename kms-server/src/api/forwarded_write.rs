@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{
-    AdoptOrders, AnchorArchive, Login, RecordStoredCertificate, ReportArchive,
+    AdoptOrders, AnchorArchive, Login, RecordRun, RecordStoredCertificate, ReportArchive,
 };
 use crate::state::{
     Addresses, GatewayRole, NodeId, OperatorRoles, RouteProgressRecord, RouteReportRecord, SpkiHash,
@@ -31,6 +31,9 @@ pub(crate) enum ForwardedWrite {
     /// With the account's directory id.
     LinkedLogin(Box<VerifiedLogin>, String),
     ReportStoredCertificate(ForwardedCaller, RecordStoredCertificate),
+    ReportRun(ForwardedCaller, RecordRun),
+    /// With the id of the run.
+    AcknowledgeByRun(ForwardedCaller, Acknowledgement, u64),
 }
 
 #[derive(Serialize, Deserialize)]

@@ -19,7 +19,7 @@ pub(crate) fn add_boxes(index: &Index, device_id: &str, pending: &mut Vec<Pendin
         return;
     }
     for gateway_id in active_edges(index, edge) {
-        if index.acknowledged(device_id, &gateway_id) < order.epoch {
+        if !index.is_enforced_by(&order, &gateway_id) {
             pending.retain(|it| it.gateway_id != gateway_id);
             pending.push(Pending {
                 gateway_id,

@@ -101,7 +101,9 @@ impl PendingContainments {
         let members = index.members_seeing(device_id);
         let concerned: BTreeSet<_> = index.ungrouped_gateways().chain(members).collect();
         for &id in &concerned {
-            if index.is_active_gateway(id) && index.acknowledged(device_id, id) < order.epoch {
+            if index.is_enforced_by(&order, id) {
+                stated_by.extend(index.single_host_stated_by(&order, id).map(str::to_owned));
+            } else if index.is_active_gateway(id) {
                 pending.push(Pending {
                     gateway_id: id.to_owned(),
                     remaining: left(since),

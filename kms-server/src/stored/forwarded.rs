@@ -30,7 +30,7 @@ fn handed_writes_keep_their_bytes() {
         },
         peer: "[::1]:4".parse().ok(),
     };
-    let acknowledgement = Acknowledgement {
+    let acknowledgement = || Acknowledgement {
         device_id: text("mon-1"),
         epoch: 1,
     };
@@ -46,7 +46,9 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::AnnounceGateway(caller(), announcement),
         ForwardedWrite::Join(joiner),
         ForwardedWrite::ReportStoredCertificate(caller(), super::authorities::report()),
-        ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement),
+        ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement()),
+        ForwardedWrite::AcknowledgeByRun(caller(), acknowledgement(), 2),
+        ForwardedWrite::ReportRun(caller(), super::runs::report()),
         ForwardedWrite::ReportArchive(caller(), Report(report())),
         ForwardedWrite::AnchorArchive(caller(), anchored),
         ForwardedWrite::ReportOrders(caller(), super::recovery::orders()),

@@ -21,6 +21,7 @@ mod raft;
 mod records;
 mod recovery;
 mod routes;
+mod runs;
 mod secrets;
 
 use envelope::id::KeyId;

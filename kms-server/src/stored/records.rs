@@ -66,6 +66,7 @@ fn record_ids_keep_their_bytes() {
         super::recovery::ids(),
         super::authorities::ids(),
         super::groups::ids(),
+        super::runs::ids(),
         super::operator_keys::ids(),
         super::routes::ids(),
         super::documents::ids(),
@@ -109,6 +110,7 @@ fn records_keep_their_bytes() {
     records.extend(super::recovery::records());
     records.extend(super::authorities::records());
     records.extend(super::groups::records());
+    records.extend(super::runs::records());
     records.extend(super::operator_keys::records());
     records.extend(super::routes::records());
     records.extend(super::documents::records());

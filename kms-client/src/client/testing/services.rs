@@ -145,6 +145,7 @@ impl GatewayService for Shared {
             index: self.receive(&request, call)?.unwrap_or_default().index,
             duration_ms: 600_000,
             group: String::new(),
+            runs: None,
         }))
     }
 
@@ -161,6 +162,10 @@ impl GatewayService for Shared {
         Ok(Response::new(v1::AcknowledgeContainmentResponse {
             applied,
         }))
+    }
+
+    async fn report_run(&self, _: Request<v1::ReportRunRequest>) -> Answer<v1::ReportRunResponse> {
+        Err(not_served())
     }
 
     async fn anchor_archive(

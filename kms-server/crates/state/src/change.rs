@@ -24,7 +24,7 @@ pub enum Event {
     Identity(Role, String),
     /// A gateway acknowledged the containment of this device.
     Acknowledged(String),
-    /// A gateway was revoked, or can no longer forward.
+    /// A gateway was revoked, can no longer forward, or has other runs.
     FormerGateway(String),
     /// A route or a service.
     Routes,

@@ -23,6 +23,7 @@ pub(crate) mod renewals;
 mod reverse_routes;
 mod roles;
 mod routes;
+mod runs;
 mod secrets;
 mod statements;
 mod time;

@@ -94,6 +94,7 @@ pub use records::roles::OperatorRoles;
 pub use records::routes::{
     EntryRecord, ReportedError, RouteKey, RouteProgressRecord, RouteReportRecord,
 };
+pub use records::runs::{GatewayRun, GatewayRuns, RunAcknowledgements};
 pub use records::sealed::Sealed;
 pub use records::secrets::{
     HiddenVersion, SecretDetails, SecretErasure, SecretRecord, SecretVersion,
@@ -142,6 +143,12 @@ pub const FORMAT_SERIES: u32 = 13;
 
 /// The version from which every node lists the documents of models.
 pub const FORMAT_MODELS: u32 = 13;
+
+/// The version from which the runs of gateways are recorded.
+pub const FORMAT_RUNS: u32 = 13;
+
+/// The version from which an order can be bound to giving no access back.
+pub const FORMAT_TIGHTENING: u32 = 13;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

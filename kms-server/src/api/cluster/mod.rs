@@ -5,6 +5,7 @@ pub(crate) mod announce_gateway;
 pub(crate) mod archive_format;
 mod assess;
 mod certificates;
+mod clones;
 pub(crate) mod fitness;
 mod health;
 pub(crate) mod node_status;

@@ -30,6 +30,7 @@ pub(super) async fn review(call: &RequestContext, nodes: &[NodeStatus]) -> Secur
     let warnings = &mut review.warnings;
     warnings.extend(data_folders(nodes));
     warnings.extend(super::certificates::warnings(call));
+    warnings.extend(node.replica.read(super::clones::warning));
     let identity = node.identity.load();
     let ends = identity.ca().iter().map(net::identity::not_after_ms);
     let end_ms = ends.map(Result::ok).min().flatten();

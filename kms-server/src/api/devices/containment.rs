@@ -29,8 +29,12 @@ use crate::containment::Pending;
 use crate::limits::CONTAINMENT_WAIT_MAX;
 use crate::policy::{Action, RequestAttributes};
 use crate::raft::Applied;
-use crate::state::commands::{Command, OrderContainment, SERVICES_MAX, SetOfflineAllowance};
-use crate::state::{ALLOWANCE_MAX_S, Change, ContainLevel, ContainmentRecord, Event, is_service};
+use crate::state::commands::{
+    Command, OrderContainment, SERVICES_MAX, SetOfflineAllowance, TightenContainment,
+};
+use crate::state::{
+    ALLOWANCE_MAX_S, Change, ContainLevel, ContainmentRecord, Event, FORMAT_TIGHTENING, is_service,
+};
 
 /// An order that the cluster has applied.
 pub(crate) struct AppliedOrder {
@@ -210,23 +214,32 @@ impl ContainmentRequest<'_> {
             let resource = resource::of(call, self.device_id);
             let authorized =
                 call.authorize(self.action, resource.as_resource(), RequestAttributes::None)?;
-            let replica = &call.node.replica;
-            *restores_access =
-                replica.read(|index| self.allows_more(&index.containment(self.device_id)));
-            if *restores_access && self.action != Action::ReleaseDevice {
-                // An order at a lower level than the present one is also a release.
-                let release = Action::ReleaseDevice;
-                drop(call.authorize(release, resource.as_resource(), RequestAttributes::None)?);
-                call.node.check_audit()?;
-            }
-            let command = OrderContainment {
+            let order = OrderContainment {
                 device_id: self.device_id.to_owned(),
                 level: self.level,
                 services: self.services.clone(),
                 case_id: self.case_id.clone(),
                 by: call.caller.id.to_string(),
             };
-            Ok((authorized, Command::OrderContainment(command)))
+
+            let replica = &call.node.replica;
+            *restores_access =
+                replica.read(|index| order.allows_more(&index.containment(self.device_id)));
+            if *restores_access && self.action != Action::ReleaseDevice {
+                // An order at a lower level than the present one is also a release.
+                let release = Action::ReleaseDevice;
+                drop(call.authorize(release, resource.as_resource(), RequestAttributes::None)?);
+                call.node.check_audit()?;
+            }
+
+            // A stricter order may be applied between this decision and this order.
+            let may_become_release = self.may_restore_access() && !*restores_access;
+            let command = if may_become_release && replica.format_version() >= FORMAT_TIGHTENING {
+                Command::TightenContainment(TightenContainment { order })
+            } else {
+                Command::OrderContainment(order)
+            };
+            Ok((authorized, command))
         })
         .await
     }
@@ -238,15 +251,6 @@ impl ContainmentRequest<'_> {
             ContainLevel::None | ContainLevel::Observe | ContainLevel::Restrict => true,
             ContainLevel::Isolate | ContainLevel::Revoke => false,
         }
-    }
-
-    /// Whether it gives back something that the present order took away. A release always counts as
-    /// that.
-    fn allows_more(&self, present: &ContainmentRecord) -> bool {
-        let opens = |service| !present.services.contains(service);
-        self.level == ContainLevel::None
-            || self.level < present.level
-            || (self.level == present.level && self.services.iter().any(opens))
     }
 
     /// The order as text for the audit record.

@@ -8,6 +8,7 @@ use ward_proto::v1::{
     RenewLeaseResponse,
 };
 
+use super::runs;
 use crate::api::devices::resource;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{Acknowledgement, ForwardedCaller, ForwardedWrite};
@@ -15,8 +16,8 @@ use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::api::{convert, forward};
 use crate::policy::{Action, RequestAttributes};
-use crate::state::commands::{AcknowledgeContainment, Command};
-use crate::state::is_id;
+use crate::state::commands::{AcknowledgeByRun, AcknowledgeContainment, Command};
+use crate::state::{FORMAT_RUNS, Index, is_id};
 
 pub(crate) async fn acknowledge(
     call: &RequestContext,
@@ -33,10 +34,12 @@ pub(crate) async fn acknowledge(
         device_id: request.device_id,
         epoch: request.epoch,
     };
-    let write = ForwardedWrite::AcknowledgeContainment(
-        ForwardedCaller::of(&call.caller, call.peer),
-        acknowledgement,
-    );
+    let caller = ForwardedCaller::of(&call.caller, call.peer);
+    let write = if request.run_id != 0 && call.node.replica.format_version() >= FORMAT_RUNS {
+        ForwardedWrite::AcknowledgeByRun(caller, acknowledgement, request.run_id)
+    } else {
+        ForwardedWrite::AcknowledgeContainment(caller, acknowledgement)
+    };
     let (_, index) = forward::to_leader(&call.node, write).await?;
     Ok(AcknowledgeContainmentResponse {
         applied: convert::applied(index),
@@ -52,15 +55,19 @@ pub(crate) async fn acknowledge(
 pub(crate) async fn on_leader(
     call: &RequestContext,
     acknowledgement: &Acknowledgement,
+    run_id: Option<u64>,
 ) -> Result<u64, ApiError> {
     let action = Action::AcknowledgeContainment;
     let device_id = &acknowledgement.device_id;
-    let gateway_id = call.caller.id.id();
+    let order = AcknowledgeContainment {
+        gateway_id: call.caller.id.id().to_owned(),
+        device_id: device_id.clone(),
+        epoch: acknowledgement.epoch,
+    };
+
     let node = &call.node;
-    let known = node
-        .replica
-        .read(|index| index.acknowledged(device_id, gateway_id) >= acknowledgement.epoch);
-    if known && acknowledgement.epoch > 0 {
+    let (command, is_new) = node.replica.read(|index| command_of(index, order, run_id));
+    if !is_new && acknowledgement.epoch > 0 {
         call.check_caller()?;
         return Ok(node.replica.applied_index());
     }
@@ -69,15 +76,26 @@ pub(crate) async fn on_leader(
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let resource = resource::of(call, device_id);
         let authorized = call.authorize(action, resource.as_resource(), RequestAttributes::None)?;
-        let command = AcknowledgeContainment {
-            gateway_id: gateway_id.to_owned(),
-            device_id: device_id.clone(),
-            epoch: acknowledgement.epoch,
-        };
-        Ok((authorized, Command::AcknowledgeContainment(command)))
+        Ok((authorized, command.clone()))
     })
     .await;
     Ok(finish_revocation(node, record, made).await?.index)
+}
+
+/// The command for an acknowledgement, and whether the state lacks it.
+fn command_of(
+    index: &Index,
+    order: AcknowledgeContainment,
+    run_id: Option<u64>,
+) -> (Command, bool) {
+    let Some(run_id) = run_id else {
+        let is_new = index.acknowledged(&order.device_id, &order.gateway_id) < order.epoch;
+        return (Command::AcknowledgeContainment(order), is_new);
+    };
+
+    let command = AcknowledgeByRun { order, run_id };
+    let is_new = command.is_new(index);
+    (Command::AcknowledgeByRun(command), is_new)
 }
 
 /// Serves RenewLease. Each gateway calls it every few seconds, and nothing in it is secret. So a
@@ -132,5 +150,6 @@ async fn grant(
         index: call.node.replica.devices_index(),
         duration_ms: u64::try_from(duration.as_millis()).unwrap_or(u64::MAX),
         group: group.unwrap_or_default(),
+        runs: replica.read(|index| runs::listed(index, gateway)),
     })
 }

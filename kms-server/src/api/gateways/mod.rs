@@ -5,3 +5,4 @@ pub(crate) mod anchor;
 pub(crate) mod containment;
 pub(crate) mod orders;
 pub(crate) mod revoke;
+pub(crate) mod runs;

@@ -1,5 +1,5 @@
 //! RevokeGateway: ends the identity of a gateway that is lost, stolen or not used any more.
-//! ConfirmGatewayOff: ends the wait of orders for its host.
+//! ConfirmGatewayOff: ends the wait of orders for its host, or for a second host with one identity.
 
 use common::reason::Reason;
 use ward_proto::admin::v1::{
@@ -12,7 +12,9 @@ use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_revocation};
 use crate::policy::Action;
-use crate::state::commands::{Command, ConfirmHostOff, ForgetGateway, RevokeGateway};
+use crate::state::commands::{
+    Command, ConfirmHostOff, ConfirmSingleHost, ForgetGateway, RevokeGateway,
+};
 use crate::state::{FORMAT_GROUPS, IdentityState, Index, Refusal, RevokedGateway, Role, is_id};
 
 pub(crate) async fn revoke(
@@ -70,6 +72,14 @@ fn statement(index: &Index, id: &str, by: String) -> Result<Command, ApiError> {
     let identity = index
         .identity(Role::Gateway, id)
         .ok_or(Refusal::GatewayNotFound)?;
+
+    // Before a former host: the cluster corrects this statement by itself if it is false.
+    if index.gateway_runs(id).is_cloned() {
+        let gateway_id = id.to_owned();
+        let statement = ConfirmSingleHost { gateway_id, by };
+        return Ok(Command::ConfirmSingleHost(statement));
+    }
+
     let former = index.awaited_host(id);
     if former.is_none() && identity.state == IdentityState::Active {
         let message = format!(

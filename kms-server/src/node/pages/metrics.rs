@@ -43,6 +43,7 @@ pub(super) fn run_upkeep() {
 pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
     cluster_health(&status);
+    gateway_hosts(node, &status);
 
     let status = node.replica.status();
     for known in ROLES {
@@ -120,6 +121,14 @@ fn gateways(status: &GetClusterStatusResponse, health: &Health) {
         unhealthy += u64::from(!is_good);
     }
     gauge!("ward_gateways_unhealthy").set(count(unhealthy));
+}
+
+fn gateway_hosts(node: &NodeContext, status: &GetClusterStatusResponse) {
+    for gateway in &status.gateways {
+        let id = &gateway.gateway_id;
+        let hosts = node.replica.read(|index| index.gateway_runs(id).hosts);
+        gauge!("ward_gateway_hosts", "gateway" => id.clone()).set(count(hosts as u64));
+    }
 }
 
 /// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.

@@ -532,8 +532,10 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
             device_id: known,
             epoch: 7,
             generation: 1,
+            run_id: 1,
         }
         .encode_to_vec(),
+        ("ReportRun", _) => run_report(),
         ("ReportArchive", _) => {
             let report = v1::ArchiveReport {
                 session: vec![7; 16].into(),
@@ -593,4 +595,13 @@ fn certificate(device: &str) -> Vec<u8> {
 
 fn unknown(row: &Row) -> ! {
     panic!("{} is new: say how it is asked", row.path)
+}
+
+fn run_report() -> Vec<u8> {
+    v1::ReportRunRequest {
+        run_id: 1,
+        revision: 7,
+        was_recorded: false,
+    }
+    .encode_to_vec()
 }

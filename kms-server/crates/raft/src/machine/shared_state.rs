@@ -184,8 +184,10 @@ fn event_of(id: &RecordId) -> Option<Event> {
     match id {
         RecordId::Key(key_id) => Some(Event::Key(*key_id)),
         RecordId::Device(id) | RecordId::Containment(id) => Some(Event::Device(id.clone())),
-        RecordId::Acknowledgement(device_id, _) => Some(Event::Acknowledged(device_id.clone())),
-        RecordId::FormerGateway(id) | RecordId::HostOff(id) => {
+        RecordId::Acknowledgement(device_id, _) | RecordId::RunAcknowledgements(device_id, _) => {
+            Some(Event::Acknowledged(device_id.clone()))
+        }
+        RecordId::FormerGateway(id) | RecordId::HostOff(id) | RecordId::GatewayRuns(id) => {
             Some(Event::FormerGateway(id.clone()))
         }
         RecordId::GroupRevision(name) => Some(Event::GroupRoutes(name.clone())),

@@ -36,7 +36,9 @@ impl AcknowledgeContainment {
         let former = context
             .index
             .acknowledged(&self.device_id, &self.gateway_id);
-        if self.epoch > former {
+        // This record speaks for the whole gateway, which one of several hosts cannot.
+        let is_cloned = context.index.gateway_runs(&self.gateway_id).is_cloned();
+        if self.epoch > former && !is_cloned {
             let id = RecordId::Acknowledgement(self.device_id.clone(), self.gateway_id.clone());
             context.writes.put(id, Record::Acknowledgement(self.epoch));
         }
@@ -104,6 +106,15 @@ impl OrderContainment {
         Ok(Outcome::ContainmentOrdered)
     }
 
+    /// Whether it gives back something that the present order took away. A release always counts as
+    /// that.
+    pub fn allows_more(&self, present: &ContainmentRecord) -> bool {
+        let opens = |service| !present.services.contains(service);
+        self.level == ContainLevel::None
+            || self.level < present.level
+            || (self.level == present.level && self.services.iter().any(opens))
+    }
+
     /// A retired device that is revoked can no longer be enrolled anew without a release.
     fn replaces_retirement(&self, context: &ApplyContext<'_>, former: &ContainmentRecord) -> bool {
         context.index.format_version() >= FORMAT_ROUTES
@@ -127,6 +138,23 @@ impl OrderContainment {
     fn is_same_order(&self, former: &ContainmentRecord) -> bool {
         let same_case = self.case_id.is_empty() || self.case_id == former.case_id;
         self.level == former.level && self.services == former.services && same_case
+    }
+}
+
+/// An order that was permitted because it gives nothing back. If a stricter one is applied first,
+/// this one would be a release, so the leader must decide it again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TightenContainment {
+    pub order: OrderContainment,
+}
+
+impl TightenContainment {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let present = context.index.containment(&self.order.device_id);
+        if self.order.allows_more(&present) {
+            return Err(Refusal::Conflict);
+        }
+        self.order.apply(context)
     }
 }
 

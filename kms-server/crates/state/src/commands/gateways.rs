@@ -144,6 +144,12 @@ impl ForgetGateway {
 
 /// Records that the gateway gets no more leases, and may use its last one until it expires.
 pub(super) fn revoked_record(context: &mut ApplyContext<'_>, gateway_id: &str) {
+    // All its hosts are former ones now. Nodes of an older format cannot read the removal.
+    let runs = RecordId::GatewayRuns(gateway_id.to_owned());
+    if context.index.get(&runs).is_some() {
+        context.writes.remove(runs);
+    }
+
     let epoch = former_epoch(context, gateway_id).map_or(1, |former| former + 1);
     context.writes.put(
         RecordId::FormerGateway(gateway_id.to_owned()),

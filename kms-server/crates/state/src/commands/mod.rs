@@ -47,6 +47,7 @@ mod revoked_subjects;
 mod roles;
 mod routes;
 mod routes_revision;
+mod runs;
 mod sealed;
 mod secret_changes;
 mod secret_draft;
@@ -77,6 +78,7 @@ pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode, SetArchiveFor
 pub use containment::SERVICES_MAX;
 pub use containment::{
     AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
+    TightenContainment,
 };
 pub use destructions::{
     AdvanceDestruction, DestructionStep, KeyUse, RecordKeyUses, ScheduleDestruction,
@@ -110,6 +112,7 @@ pub use renewals::RecordStoredCertificate;
 pub use reverse_routes::ChangeReverseRoute;
 pub use roles::SetOperatorRoles;
 pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
+pub use runs::{AcknowledgeByRun, ConfirmSingleHost, RecordRun};
 pub use secret_changes::{ChangeSecret, SecretChange, SettingsChange};
 pub use secret_expiry::ExpireSecretVersions;
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
@@ -328,9 +331,18 @@ commands! {
         |_, index| index.authority_steps();
     /// Raises the segment format that core gateways write.
     84 set_archive_format: SetArchiveFormat(SetArchiveFormat), 13, waits, none;
+    /// Records that a run of a gateway is alive. Urgent, for orders wait for it.
+    85 record_run: RecordRun(RecordRun), 13, urgent, none;
+    /// States that only one host of a cloned gateway is left.
+    86 confirm_single_host: ConfirmSingleHost(ConfirmSingleHost), 13, urgent, none;
+    /// Records that one run of a gateway enforces an order.
+    87 acknowledge_by_run: AcknowledgeByRun(AcknowledgeByRun), 13, urgent, none;
+    /// Contains a device, unless that gives access back.
+    88 tighten_containment: TightenContainment(TightenContainment), 13, urgent,
+        |it, index| revision::order(index, &it.order.device_id);
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    85 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    89 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -358,6 +370,9 @@ impl Command {
                 | Self::Logout(_)
                 | Self::AnnounceGateway(_)
                 | Self::AcknowledgeContainment(_)
+                | Self::AcknowledgeByRun(_)
+                | Self::RecordRun(_)
+                | Self::ConfirmSingleHost(_)
                 | Self::SettleContainment(_)
                 | Self::ForgetGateway(_)
                 | Self::AnchorAudit(_)

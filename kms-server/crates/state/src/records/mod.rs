@@ -26,6 +26,7 @@ pub(crate) mod policies;
 pub(crate) mod quotas;
 pub(crate) mod roles;
 pub(crate) mod routes;
+pub(crate) mod runs;
 pub(crate) mod sealed;
 pub(crate) mod secrets;
 
@@ -209,6 +210,9 @@ pub enum RecordId {
     CancelledSteps,
     /// The segment format that core gateways write; none while it is the first.
     ArchiveFormat,
+    GatewayRuns(String),
+    /// Which runs of a gateway have acknowledged a device's containment: device, gateway.
+    RunAcknowledgements(String, String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -335,11 +339,13 @@ pub enum Record {
     StoredCertificates(Vec<authorities::StoredCertificate>),
     CancelledSteps(Vec<u64>),
     ArchiveFormat(u32),
+    GatewayRuns(Box<runs::GatewayRuns>),
+    RunAcknowledgements(runs::RunAcknowledgements),
 }
 
 impl RecordId {
     /// Whether backups have this record. Tokens, approvals, imports, stored answers and reports on
-    /// routes are valid for a short time and in one generation only.
+    /// routes and runs are valid for a short time and in one generation only.
     pub fn is_backed_up(&self) -> bool {
         !matches!(
             self,
@@ -354,6 +360,8 @@ impl RecordId {
                 | Self::RouteReport(_)
                 | Self::RouteProgress(_)
                 | Self::FlowEndOrders
+                | Self::GatewayRuns(_)
+                | Self::RunAcknowledgements(..)
                 | Self::Import(_)
                 | Self::ImportExpiry(..)
                 | Self::Approval(_)
@@ -396,7 +404,7 @@ macro_rules! sealed_field {
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::PersonLink(_)
-            | Record::Binding(_)
+            | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)
             | Record::Authorities(_) | Record::Renewals(_) | Record::ArchiveFormat(_)
