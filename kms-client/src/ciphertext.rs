@@ -33,23 +33,36 @@ enum Form {
 }
 
 impl Ciphertext {
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote. Nothing of it is authentic yet.
+    /// Reads the bytes that [`to_bytes`](Self::to_bytes) wrote. Only their layout is checked: a
+    /// forgery is noticed when the ciphertext is decrypted.
+    ///
+    /// There are three forms. A stream has large data, encrypted under a data key of its own. A
+    /// blob has small data, encrypted directly under a key of the cluster. The third form is an
+    /// encrypted data key, followed by its id.
     ///
     /// # Errors
     ///
-    /// `OPEN_FAILED` if it has none of the three forms.
+    /// `OPEN_FAILED` if the bytes have none of these forms.
     pub fn parse(mut bytes: Vec<u8>) -> Result<Self> {
-        if let Ok(Some((header, used))) = StreamHeader::parse(&bytes) {
-            let object = Bytes::from(bytes).split_off(used);
-            // Whoever knows a data key of another kind could otherwise make streams under it.
-            if object_context(&object)?.get(reserved::KIND) != Some(DataKeyKind::Stream.as_str()) {
+        if let Ok(Some((header, header_length))) = StreamHeader::parse(&bytes) {
+            let encrypted_data = Bytes::from(bytes).split_off(header_length);
+
+            // The data key must have been made for a stream. Otherwise a client that was handed a
+            // data key of another kind could forge streams with it.
+            let context = object_context(&encrypted_data)?;
+            let has_stream_key = context.get(reserved::KIND) == Some(DataKeyKind::Stream.as_str());
+            if !has_stream_key {
                 return Err(OpenFailed.into());
             }
-            return Self::new(header.wrapped, Form::Stream(object));
+            return Self::new(header.wrapped, Form::Stream(encrypted_data));
         }
-        if BlobHeader::parse(&bytes).map_err(|_| OpenFailed)?.purpose == Purpose::Data {
+
+        let header = BlobHeader::parse(&bytes).map_err(|_| OpenFailed)?;
+        if header.purpose == Purpose::Data {
             return Self::new(bytes, Form::Data);
         }
+
+        // Only the third form is left. The id at its end is no part of the encrypted data key.
         let id = DataKeyId::from_bytes(*bytes.last_chunk().ok_or(OpenFailed)?);
         bytes.truncate(bytes.len() - id.as_bytes().len());
         Self::new(bytes, Form::DataKey(id))

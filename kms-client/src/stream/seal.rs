@@ -47,6 +47,12 @@ pub async fn seal_stream(
     seal_under(data_key, reader, writer).await
 }
 
+/// Encrypts all bytes of `reader` under `data_key` and writes them to `writer`, in constant memory
+/// and without a call to the cluster. Returns the number of plaintext bytes.
+///
+/// # Errors
+///
+/// `STORAGE` if reading or writing fails. A part of the output may have been written by then.
 pub(super) async fn seal_under(
     data_key: DataKey,
     mut reader: impl AsyncRead + Unpin,
@@ -63,22 +69,31 @@ pub(super) async fn seal_under(
         data_key_id: id,
         context,
     };
+
+    // The sealer derives a key of its own, so the data key is wiped before the slow I/O begins.
     let mut sealer = Sealer::new(&secret, &prologue)?;
     drop(secret);
-    let mut out = StreamHeader { wrapped }.write()?;
-    out.extend_from_slice(sealer.header());
-    let mut piece = Zeroizing::new(vec![0; PIECE_BYTES]);
+
+    // The output begins with the encrypted ("wrapped") data key, which a later reader sends to the
+    // cluster for decryption.
+    let mut output = StreamHeader { wrapped }.write()?;
+    output.extend_from_slice(sealer.header());
+
+    let mut plaintext = Zeroizing::new(vec![0; PIECE_BYTES]);
     loop {
-        let bytes = reader.read(&mut piece).await.map_err(cannot_read)?;
-        if bytes == 0 {
+        let read_bytes = reader.read(&mut plaintext).await.map_err(cannot_read)?;
+        if read_bytes == 0 {
             break;
         }
-        sealer.update(&piece[..bytes], &mut out)?;
-        writer.write_all(&out).await.map_err(cannot_write)?;
-        out.clear();
+
+        sealer.update(&plaintext[..read_bytes], &mut output)?;
+        writer.write_all(&output).await.map_err(cannot_write)?;
+        output.clear();
     }
-    let plaintext_bytes = sealer.finish(&mut out)?;
-    writer.write_all(&out).await.map_err(cannot_write)?;
+
+    // The final chunk marks the end, so that the decryption of a truncated stream fails.
+    let plaintext_bytes = sealer.finish(&mut output)?;
+    writer.write_all(&output).await.map_err(cannot_write)?;
     writer.flush().await.map_err(cannot_write)?;
     Ok(plaintext_bytes)
 }

@@ -248,16 +248,15 @@ fn check_generation(headers: &HeaderMap, own: Generation) -> Result<(), ApiError
     }
 }
 
-/// Identifies the caller by its certificate, and checks that the cluster accepts it.
+/// Identifies the caller of the RPC `verb` by its certificate, and checks that the cluster still
+/// accepts that identity.
 ///
-/// The handshake has verified the certificate. Its dates and the identity's status are checked for
-/// each request, so that a revocation needs no list and no new connection.
+/// The TLS handshake has verified the certificate. Its expiry and the identity's status are checked
+/// for each request, so that a revocation also applies to connections that are open.
 ///
-/// This node may lag. It may not know an identity that was made elsewhere a moment ago, so an
-/// unknown one is looked up again behind a read barrier before it is refused. A known one may have
-/// been revoked elsewhere, so it counts only while this node's state is recent. Two kinds of verbs
-/// do without that: those which are served without a quorum, and uses of keys, whose handlers check
-/// the caller behind a barrier of their own.
+/// # Errors
+/// Fails if the certificate is missing or has expired (except for its own renewal), if the identity
+/// is unknown or has ended, or if this node must catch up with the cluster and cannot.
 async fn authenticate(
     node: &NodeContext,
     certificate: Option<&CertificateInfo>,
@@ -271,15 +270,23 @@ async fn authenticate(
         spki_sha256: certificate.spki_sha256,
         expired: certificate.is_expired(now_ms),
     };
+
+    // A node that lags may have missed a revocation, so its state must be recent. Exempt are RPCs
+    // that must work without a quorum, and uses of keys, whose handlers catch up and check the
+    // caller again.
     let may_lag = verb.served_by == ServedBy::Anywhere || verb.mode == Mode::KeyUse;
-    let is_current = may_lag || node.replica.is_recent(IDENTITY_AGE_MAX);
-    if !is_current || check_caller(node, &caller).is_err() {
-        // Requests that wait here count among those in flight.
-        let permit = node.permits.take()?;
-        node.replica.read_barrier().await?;
-        drop(permit);
-        check_caller(node, &caller)?;
+    let trusts_local_state = may_lag || node.replica.is_recent(IDENTITY_AGE_MAX);
+    if trusts_local_state && check_caller(node, &caller).is_ok() {
+        return Ok(caller);
     }
+
+    // Catch up with the cluster, also before a refusal: the identity may have been created at
+    // another node a moment ago. The permit limits how many requests wait here.
+    let permit = node.permits.take()?;
+    node.replica.read_barrier().await?;
+    drop(permit);
+
+    check_caller(node, &caller)?;
     Ok(caller)
 }
 

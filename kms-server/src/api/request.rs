@@ -176,10 +176,14 @@ impl RequestContext {
         self.authorize_as(&principal, action, resource, facts)
     }
 
-    /// What the policies say of this principal, such as the caller's group.
+    /// Checks that the policies permit `principal` to do `action` on `resource`, and returns the
+    /// proof of that. The principal is usually the caller, but can be another identity, such as the
+    /// group of a calling gateway. `facts` are further details of the request that policies can
+    /// test.
     ///
     /// # Errors
-    /// As [`Self::authorize`].
+    /// APPROVAL_REQUIRED if a second operator's approval would make the request permitted, and
+    /// DENIED for other refusals. Also fails if the current policies cannot be loaded.
     pub(in crate::api) fn authorize_as(
         &self,
         principal: &Principal,
@@ -187,8 +191,12 @@ impl RequestContext {
         resource: Resource<'_>,
         facts: RequestAttributes<'_>,
     ) -> Result<Authorized, ApiError> {
+        // The compiled policies may be older than those in the replicated state.
         policy_refresh::refresh(&self.node)?;
+
+        // The collector parses untrusted data, so no policy can let it read secrets or change keys.
         explicit_grants::check_collector(&self.node, principal, action)?;
+
         let request = crate::policy::Request {
             principal,
             action,
@@ -197,17 +205,19 @@ impl RequestContext {
             circumstances: self.environment(),
         };
         let policies = &self.node.policies;
-        policies.authorize(&request).map_err(|denied| {
-            let failure = explicit_grants::with_remedy(principal, denied);
-            if policies.would_permit_approved(&request) {
-                ApiError {
-                    denied_by: failure.denied_by,
-                    ..ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)
-                }
-            } else {
-                failure
-            }
-        })
+        let denial = match policies.authorize(&request) {
+            Ok(authorized) => return Ok(authorized),
+            Err(denied) => explicit_grants::with_remedy(principal, denied),
+        };
+
+        // Both errors name the forbidding policies, for the audit record.
+        if policies.would_permit_approved(&request) {
+            return Err(ApiError {
+                denied_by: denial.denied_by,
+                ..ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL)
+            });
+        }
+        Err(denial)
     }
 
     fn environment(&self) -> RequestEnvironment {
@@ -226,7 +236,12 @@ impl RequestContext {
         self.check_approved_like(Action::CreateJoinToken, RequestAttributes::Invite { role })
     }
 
-    /// Demands a second operator if an administrator would need one for this other action.
+    /// Demands a second operator's approval for the current request if an administrator would need
+    /// one for `action`, a different action with a similar effect.
+    ///
+    /// For example, if inviting an operator needs two people, then other requests that give
+    /// somebody an operator's rights must need two as well. `Ok` only means that no approval is
+    /// missing. The caller's permission for the current request is checked separately.
     ///
     /// # Errors
     /// APPROVAL_REQUIRED.
@@ -235,28 +250,34 @@ impl RequestContext {
         action: Action,
         facts: RequestAttributes<'_>,
     ) -> Result<(), ApiError> {
-        let mut principal = principal(&self.node, &self.caller);
-        principal.kind = PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR);
-        if let Some(login) = &mut principal.login {
+        // Treat the caller as an administrator outside the web console. Otherwise a denial for lack
+        // of rights would hide the two-person rule.
+        let mut administrator = principal(&self.node, &self.caller);
+        administrator.kind = PrincipalKind::Operator(state::OperatorRoles::ADMINISTRATOR);
+        if let Some(login) = &mut administrator.login {
             login.console = false;
         }
         let request = crate::policy::Request {
-            principal: &principal,
+            principal: &administrator,
             action,
             resource: Resource::Cluster,
             facts,
             circumstances: self.environment(),
         };
+
+        // A policy that also demands a second factor may deny even with an approval, and so hide
+        // the rule too. If any policy tests the login, every denial of an unapproved request
+        // counts.
         let policies = &self.node.policies;
-        // A policy that also demands a second factor must not hide that it demands two operators.
         let may_depend_on_login = policies.decides_by_login() && !request.circumstances.approved;
-        if policies.authorize(&request).is_err()
-            && (may_depend_on_login || policies.would_permit_approved(&request))
-        {
-            Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL))
-        } else {
-            Ok(())
+        let is_denied = policies.authorize(&request).is_err();
+        let needs_approval =
+            is_denied && (may_depend_on_login || policies.would_permit_approved(&request));
+
+        if needs_approval {
+            return Err(ApiError::new(Reason::ApprovalRequired, NEEDS_APPROVAL));
         }
+        Ok(())
     }
 
     /// As [`Self::authorize`], for an action on the cluster that has no attributes.

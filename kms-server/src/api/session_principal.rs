@@ -7,39 +7,49 @@ use crate::api::context::NodeContext;
 use crate::policy::{LoginAttributes, Principal, PrincipalKind};
 use crate::state::Role;
 
-/// The caller, if its key is from a login. It has the roles of the person's groups, never those of
-/// a key with the same operator's name.
+/// Describes, for the policies, an operator who has logged in by single sign-on.
+///
+/// An operator's name can have both a permanent key and temporary keys from logins (sessions). A
+/// session gets the roles of the person's groups at the login provider, never the roles of the
+/// permanent key. `None` means that the caller is no operator, or does not use a session.
 pub(super) fn of_session(node: &NodeContext, caller: &Caller) -> Option<Principal> {
     if caller.role != Role::Operator {
         return None;
     }
     let id = caller.id.id();
-    let key = &caller.spki_sha256;
+    let key_hash = &caller.spki_sha256;
+
     node.replica.read(|index| {
         let person = index.person(id)?;
-        let Some(session) = index.session(id, key) else {
-            // A session that was deleted during its request must not become the operator's key.
-            let is_key = index
-                .identity(Role::Operator, id)
-                .is_some_and(|it| it.accepts(key));
-            return (!is_key).then(|| Principal {
-                kind: PrincipalKind::Operator(std::iter::empty().collect()),
+
+        if let Some(session) = index.session(id, key_hash) {
+            return Some(Principal {
+                kind: PrincipalKind::Operator(person.roles),
                 id: id.to_owned(),
                 login: Some(LoginAttributes {
-                    console: true,
-                    ..LoginAttributes::default()
+                    console: session.kind == LoginKind::Console,
+                    listed: index.is_listed(id),
+                    amr: session.amr.clone(),
+                    acr: session.acr.clone(),
+                    authenticated_ms: session.authenticated_ms,
                 }),
             });
-        };
+        }
+
+        let identity = index.identity(Role::Operator, id);
+        let is_permanent_key = identity.is_some_and(|identity| identity.accepts(key_hash));
+        if is_permanent_key {
+            return None;
+        }
+
+        // The session was deleted during this request. `None` would give the caller the roles of
+        // the permanent key, so it gets no roles, and the restrictions of the web console.
         Some(Principal {
-            kind: PrincipalKind::Operator(person.roles),
+            kind: PrincipalKind::Operator(std::iter::empty().collect()),
             id: id.to_owned(),
             login: Some(LoginAttributes {
-                console: session.kind == LoginKind::Console,
-                listed: index.is_listed(id),
-                amr: session.amr.clone(),
-                acr: session.acr.clone(),
-                authenticated_ms: session.authenticated_ms,
+                console: true,
+                ..LoginAttributes::default()
             }),
         })
     })

@@ -45,21 +45,31 @@ pub(super) async fn destruction_loop(node: &Arc<NodeContext>) {
 /// Since when the waiting period of each key and version is known to have ended.
 type DueSince = HashMap<(KeyId, u32), Instant>;
 
-/// The keys and versions that nothing postpones, each with the time that has decided that. The
-/// leader's clock only decides when to ask the others.
+/// Returns up to `ROUND_MAX` scheduled destructions that may be executed now, each as the key, the
+/// version (0 for all) and the time of this decision. Publishes why others are postponed.
+///
+/// A destruction is ready once its waiting period is confirmed to have ended and no legal hold
+/// applies. For a device's key, each archiving gateway must also have reported its holds after that
+/// end. `due_since` remembers between calls when each end was first noticed.
 async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId, u32, u64)> {
+    // This node's clock may be wrong, so it only selects the destructions to examine.
     let due: Vec<_> = node.replica.read(|index| {
         let due = index.destructions_due(sys::clock::wall_ms());
         due.filter_map(|(key_id, version)| index.destruction(key_id, version).cloned())
             .collect()
     });
-    let former = std::mem::take(due_since);
-    let requested = sys::clock::monotonic();
+
+    // The map is filled again below, so that a cancelled destruction is forgotten.
+    let former_due_since = std::mem::take(due_since);
+    let evidence_requested_at = sys::clock::monotonic();
     if due.is_empty() {
         node.retention.set_postponed(Job::Destruction, None);
         return Vec::new();
     }
+
+    // Collect the clocks of the nodes, and the gateways' latest reports of legal holds.
     let evidence = evidence(node).await;
+
     let mut ready = Vec::new();
     let mut postponed = Vec::new();
     for stored in due {
@@ -68,30 +78,32 @@ async fn find_ready(node: &NodeContext, due_since: &mut DueSince) -> Vec<(KeyId,
         };
         let id = (stored.key_id, stored.version);
         let obstacles = waiting.obstacles(&evidence);
-        if waiting.left_ms(&evidence) == 0 {
-            let since = former
-                .get(&id)
-                .copied()
-                .unwrap_or_else(sys::clock::monotonic);
-            due_since.insert(id, since);
+
+        let has_period_ended = waiting.left_ms(&evidence) == 0;
+        if has_period_ended {
+            let noticed_earlier = former_due_since.get(&id).copied();
+            let noticed_at = noticed_earlier.unwrap_or_else(sys::clock::monotonic);
+            due_since.insert(id, noticed_at);
+
             // An earlier report may lack a hold from the last seconds of the waiting period.
-            let due_for = requested.saturating_duration_since(since);
-            if obstacles.is_empty() && waiting.is_reported_within(due_for, &evidence) {
+            let report_age_max = evidence_requested_at.saturating_duration_since(noticed_at);
+            if obstacles.is_empty() && waiting.is_reported_within(report_age_max, &evidence) {
                 ready.push((stored.key_id, stored.version, evidence.now_ms));
             }
         }
+
         let name = &waiting.key_name;
-        postponed.extend(
-            obstacles
-                .iter()
-                .map(|it| format!("the destruction of {name}: {it}")),
-        );
+        for obstacle in &obstacles {
+            postponed.push(format!("the destruction of {name}: {obstacle}"));
+        }
     }
+
     if postponed.len() > ROUND_MAX {
         postponed.truncate(ROUND_MAX);
         postponed.push("more destructions: see `ward key destruction NAME`".to_owned());
     }
     node.retention.set_postponed(Job::Destruction, postponed);
+
     ready.truncate(ROUND_MAX);
     ready
 }

@@ -86,11 +86,13 @@ pub fn seal(
     seal_with_salt(secret, &header, random::array(), context, plaintext)
 }
 
-/// Opens a blob that was sealed for `purpose` and `context`.
+/// Verifies and decrypts `blob`, a small ciphertext that [`seal`] has made. `secret`, `purpose` and
+/// `context` (name-value pairs that the blob does not store) must be the same as at encryption.
 ///
 /// # Errors
 ///
-/// Returns [`OpenFailed`] whatever is wrong.
+/// Returns the same [`OpenFailed`] for every cause, so that the error reveals nothing to an
+/// attacker.
 pub fn open(
     secret: &SecretKey,
     purpose: Purpose,
@@ -98,18 +100,24 @@ pub fn open(
     blob: &[u8],
 ) -> Result<SecretBytes, OpenFailed> {
     let parts = Parts::parse(blob).map_err(|_| OpenFailed)?;
+
+    // The permission to decrypt ordinary data must not also open data keys, nor the reverse.
     if parts.header.purpose != purpose {
         return Err(OpenFailed);
     }
+
+    // Each blob has its own derived key. The commitment is a stored check value of that derivation:
+    // with another secret, header or context it does not match, and nothing is decrypted.
     let derived = derive::blob(secret, parts.header_bytes, &context.encode());
     let key = derived.for_opening(parts.commitment)?;
-    let mut out = SecretVec::with_capacity(parts.sealed.len());
-    out.extend_from_slice(parts.sealed);
-    let opened = key
-        .open_chunk(0, parts.header_bytes, out.tail_mut(0))?
-        .len();
-    out.truncate(opened);
-    Ok(out.into_bytes())
+
+    // Decrypt within a buffer that is wiped when dropped, then cut off the authentication tag.
+    let mut buffer = SecretVec::with_capacity(parts.sealed.len());
+    buffer.extend_from_slice(parts.sealed);
+    let plaintext = key.open_chunk(0, parts.header_bytes, buffer.tail_mut(0))?;
+    let plaintext_length = plaintext.len();
+    buffer.truncate(plaintext_length);
+    Ok(buffer.into_bytes())
 }
 
 /// Seals under a given salt, which only the frozen vectors may choose.

@@ -15,49 +15,60 @@ pub fn needs_explicit_grant(principal: &Principal, action: Action) -> bool {
         || (principal.kind == PrincipalKind::App && APPLICATION_CHANGES.contains(&action))
 }
 
-/// Decides a request that needs an explicit grant; `evaluate` says what the policies alone decide.
+/// Decides a request for which a general permission is not enough: reading a secret, or an
+/// application's change of keys or secrets. `evaluate` returns the ordinary decision of the
+/// policies in `set`. In a decision, `denied: None` means that the request is permitted.
 ///
 /// # Security
-/// A `permit` counts only if its head shows that its author meant this: a wider one may have been
-/// written when the request was impossible. Every `forbid` counts.
+/// A `permit` counts only if it names such actions explicitly. For example, `permit(principal,
+/// action, resource)` lets nobody read a secret, because it may have been written before Ward
+/// stored secrets. Every `forbid` counts.
 pub(super) fn decide(
     set: &cedar_policy::PolicySet,
     request: &Request<'_>,
     evaluate: impl Fn(&Request<'_>) -> CachedDecision,
 ) -> CachedDecision {
+    // The collector parses untrusted data, so no policy can give it these rights. It is recognized
+    // as an application with the permission ReviewAccess, which every collector needs.
     let review = Request {
         action: Action::ReviewAccess,
         resource: Resource::Cluster,
         facts: RequestAttributes::None,
         ..*request
     };
-    // No collector works without this action.
-    if request.principal.kind == PrincipalKind::App && evaluate(&review).denied.is_none() {
+    let is_application = request.principal.kind == PrincipalKind::App;
+    let may_be_collector = is_application && evaluate(&review).denied.is_none();
+    if may_be_collector {
         return CachedDecision {
             policies: Arc::new([]),
             denied: Some(DenialReason::Collector),
         };
     }
-    let with_approval = |approved| {
+
+    // A second operator cannot approve these requests. If a policy demands such an approval, the
+    // request stays denied, with a reason that explains this.
+    let evaluate_with_approval = |approved| {
         let mut request = *request;
         request.circumstances.approved = approved;
         evaluate(&request)
     };
-    // Only operators get approvals, and ReadSecret takes none.
-    let mut decided = with_approval(false);
-    if decided.denied == Some(DenialReason::Forbidden) && with_approval(true).denied.is_none() {
-        decided.denied = Some(DenialReason::Unapprovable);
+    let mut decision = evaluate_with_approval(false);
+    let is_forbidden = decision.denied == Some(DenialReason::Forbidden);
+    if is_forbidden && evaluate_with_approval(true).denied.is_none() {
+        decision.denied = Some(DenialReason::Unapprovable);
     }
-    if decided.denied.is_some() {
-        return decided;
+    if decision.denied.is_some() {
+        return decision;
     }
-    // Decisions have ids with Cedar's escapes.
+
+    // At least one of the permitting policies must be explicit. Their ids are compared as printed,
+    // because a decision has them with the escapes of the policy language, Cedar.
     let is_explicit = |id: &&String| {
-        let mut all = set.policies();
-        all.any(|policy| policy.id().to_string() == **id && grants(policy, request.action))
+        set.policies()
+            .any(|policy| policy.id().to_string() == **id && grants(policy, request.action))
     };
-    let permits = decided.policies.iter().filter(is_explicit);
-    let policies: Arc<[String]> = permits.cloned().collect();
+    let explicit_permits = decision.policies.iter().filter(is_explicit);
+    let policies: Arc<[String]> = explicit_permits.cloned().collect();
     CachedDecision {
         denied: policies.is_empty().then_some(DenialReason::NoPolicy),
         policies,

@@ -23,23 +23,29 @@ pub struct ApplyEffect {
     pub writes: Writes,
 }
 
-/// Applies one entry. Pure, deterministic, total: whatever the entry holds, the same answer and
-/// the same writes on every replica.
+/// Computes the effect of one committed entry of the Raft log on the state `index`: the answer for
+/// the client, and the records to write. The state itself is not changed here.
+///
+/// Every node must compute the same effect, so this function uses no clock, randomness or I/O. An
+/// invalid command gets a refusal as its answer. Even then the cluster's time advances, and some
+/// expired records are removed.
 pub fn apply(index: &Index, log_index: u64, proposal: &Proposal) -> ApplyEffect {
-    let mut counters = index.counters();
     // A leader's clock may be behind its predecessor's; only `SetTimeBack` lowers the time.
+    let mut counters = index.counters();
     counters.time_ms = counters.time_ms.max(proposal.time_ms);
     let now_ms = counters.time_ms;
 
-    let answer = match first_answer(index, now_ms, proposal.idempotency.as_ref()) {
-        Some(repeated) => {
-            let answered_at = repeated.as_ref().map_or(log_index, |first| first.index);
-            let answer = repeated.map(|first| first.outcome.clone());
-            return finish(index, counters, Writes::default(), answer, answered_at);
-        }
-        None => attempt(index, &counters, proposal),
-    };
-    match answer {
+    // A client that has missed the answer repeats its request with the same idempotency key. It
+    // gets the stored answer, and the command does not run twice. Another request with that key is
+    // refused.
+    if let Some(stored) = first_answer(index, now_ms, proposal.idempotency.as_ref()) {
+        let answered_at = stored.as_ref().map_or(log_index, |first| first.index);
+        let answer = stored.map(|first| first.outcome.clone());
+        return finish(index, counters, Writes::default(), answer, answered_at);
+    }
+
+    match attempt(index, &counters, proposal) {
+        // A refused command leaves none of its writes, and no stored answer: it may be tried again.
         Err(refusal) => finish(index, counters, Writes::default(), Err(refusal), log_index),
         Ok((outcome, context)) => {
             let mut writes = context.writes;
@@ -103,19 +109,30 @@ fn attempt<'a>(
     Ok((outcome, context))
 }
 
-/// Refuses a new sealed record that is not under the active term: a rotation may have passed its
-/// position, and it would be lost with its term. The leader seals it again.
+/// Checks that each secret which `writes` adds or changes is encrypted ("sealed") under the
+/// cluster's current storage key. The generations of that key are called terms.
+///
+/// For example, the leader encrypts a new key under term 4, and a rotation to term 5 begins before
+/// the write is applied. The rotation could miss the new record, which would then become unreadable
+/// when term 4 is erased.
+///
+/// # Errors
+/// `StaleGuard`, after which the leader encrypts the secret again and repeats the write.
 fn check_terms(index: &Index, writes: &Writes) -> Result<(), Refusal> {
     for (id, record) in writes.records() {
         let Some(sealed) = record.sealed() else {
             continue;
         };
-        let is_new = index.get(id).and_then(Record::sealed) != Some(sealed);
-        if is_new
-            && index
-                .active_term()
-                .is_some_and(|term| sealed.term() != Some(term))
-        {
+
+        // A ciphertext that is stored already may have an older term: the rotation will find it.
+        let is_unchanged = index.get(id).and_then(Record::sealed) == Some(sealed);
+        if is_unchanged {
+            continue;
+        }
+
+        let active_term = index.active_term();
+        let has_other_term = active_term.is_some_and(|term| sealed.term() != Some(term));
+        if has_other_term {
             return Err(Refusal::StaleGuard);
         }
     }

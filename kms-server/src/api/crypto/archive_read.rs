@@ -42,28 +42,35 @@ pub(super) fn parse(read: v1::ArchiveRead) -> Result<ArchiveRead, ApiError> {
     })
 }
 
-/// Checks that the policies permit this reading, where `used` is the key of a device. Its own
-/// permission is checked again before the response leaves, and with it the policies' epoch.
+/// Checks that the policies let the client read the archived messages of the device that owns the
+/// key `used`. A key that belongs to no device always passes.
+///
+/// `read` is the purpose and reason that the client has stated; with `None`, policies see both as
+/// empty. No proof is returned: the last check of `used`, before the response leaves, notices any
+/// change of the policies.
 ///
 /// # Errors
-/// DENIED; the message says so where only the reason is missing.
+/// DENIED. If stating a reason would have been enough, the message says so.
 pub(super) fn authorize(
     call: &RequestContext,
     used: &AuthorizedKey,
     read: Option<&ArchiveRead>,
 ) -> Result<(), ApiError> {
     let resource = used.key.resource();
-    if !matches!(
+    let is_device_key = matches!(
         resource,
         Resource::Key {
             device: Some(_),
             ..
         }
-    ) {
+    );
+    if !is_device_key {
         return Ok(());
     }
+
     let purpose = read.map(|read| read.purpose);
-    let decide = |action, reason| {
+    let reason = read.map_or("", |read| read.reason.as_str());
+    let check_policies = |action, reason| {
         let attributes = RequestAttributes::Read {
             purpose: purpose.map_or("", Purpose::as_str),
             reason,
@@ -71,25 +78,31 @@ pub(super) fn authorize(
         };
         call.authorize(action, resource, attributes).map(drop)
     };
-    let reason = read.map_or("", |read| read.reason.as_str());
-    let actions = [
-        call.node
-            .policies
-            .decides_archive_reads()
-            .then_some(Action::ReadArchive),
-        (purpose == Some(Purpose::Replay)).then_some(Action::ReplayArchive),
+
+    // ReadArchive is checked only once a policy of the hospital names it: older policies that
+    // forbid all but a few actions would deny it by accident. A replay, which sends archived
+    // messages to a server again, always needs its own permission.
+    let has_read_policy = call.node.policies.decides_archive_reads();
+    let is_replay = purpose == Some(Purpose::Replay);
+    let required_actions = [
+        has_read_policy.then_some(Action::ReadArchive),
+        is_replay.then_some(Action::ReplayArchive),
     ];
-    for action in actions.into_iter().flatten() {
-        decide(action, reason).map_err(|denied| {
-            if reason.is_empty() && decide(action, "any").is_ok() {
-                ApiError {
-                    denied_by: denied.denied_by,
-                    ..ApiError::new(Reason::Denied, NEEDS_REASON)
-                }
-            } else {
-                denied
-            }
-        })?;
+
+    for action in required_actions.into_iter().flatten() {
+        let Err(denied) = check_policies(action, reason) else {
+            continue;
+        };
+
+        // The trial with a made-up reason only chooses the message. It permits nothing.
+        let lacks_only_reason = reason.is_empty() && check_policies(action, "any").is_ok();
+        if lacks_only_reason {
+            return Err(ApiError {
+                denied_by: denied.denied_by,
+                ..ApiError::new(Reason::Denied, NEEDS_REASON)
+            });
+        }
+        return Err(denied);
     }
     Ok(())
 }

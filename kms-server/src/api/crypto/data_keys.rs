@@ -183,29 +183,43 @@ fn wrapped_answer(key: WrappedDataKey) -> proto::WrappedDataKey {
     }
 }
 
+/// Serves UnwrapDataKey: decrypts a data key, with which the client then decrypts its own data.
+///
+/// Clients store each data key "wrapped", that is, encrypted under a key of the cluster. The
+/// response is held back until a last check shows that no permission was revoked in the meantime.
+///
+/// # Errors
+/// Among others: DENIED if the policies refuse the use of the key or the reading of the archive,
+/// OPEN_FAILED if the data key does not decrypt, and AUDIT_UNAVAILABLE.
 pub(crate) async fn unwrap_data_key(
     call: &RequestContext,
     request: UnwrapDataKeyRequest,
 ) -> Result<PendingResponse<UnwrapDataKeyResponse>, ApiError> {
     let context = convert::context(request.context)?;
     let mut record = begin_record(call, Action::UnwrapDataKey, &context);
-    record.read = request
-        .archive_read
-        .map(|read| archive_read::parse(*read))
-        .transpose()?
-        .map(Box::new);
-    let opened = call.audited(record, |barrier, record| {
+
+    // A reader of a device's archive states a purpose and a reason, for policies and auditors.
+    if let Some(declaration) = request.archive_read {
+        record.read = Some(Box::new(archive_read::parse(*declaration)?));
+    }
+
+    // `audited` waits until this node is up to date, runs the closure, and writes the audit record
+    // of its success or failure.
+    let unwrapping = call.audited(record, |barrier, record| {
         let action = Action::UnwrapDataKey;
         let wrapped = &request.wrapped;
         let used = use_key_of_blob(call, barrier, action, wrapped, single_use(&context), record)?;
         archive_read::authorize(call, &used, record.read.as_deref())?;
+
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
         let crypto = &call.node.crypto;
-        let opened = crypto.unwrap_data_key(&used.authorized, &usable, &context, wrapped)?;
-        Ok((opened, used))
+        let data_key = crypto.unwrap_data_key(&used.authorized, &usable, &context, wrapped)?;
+        Ok((data_key, used))
     });
-    let ((data_key, used), durable) = opened.await?;
-    let data_key = data_key.release(&durable);
+    let ((data_key, used), durable_record) = unwrapping.await?;
+
+    // The data key can be read only with the proof that the audit record is on disk.
+    let data_key = data_key.release(&durable_record);
     let response = UnwrapDataKeyResponse {
         plaintext: Bytes::copy_from_slice(data_key.plaintext.expose()),
         data_key_id: Bytes::copy_from_slice(data_key.id.as_bytes()),

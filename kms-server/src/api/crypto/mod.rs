@@ -62,24 +62,39 @@ pub(crate) async fn encrypt(
     Ok(PendingResponse::new(response, [used]))
 }
 
+/// Serves Decrypt: returns the plaintext of a ciphertext (a "blob") that Encrypt has made.
+///
+/// The blob's header names the key and its version. The request must repeat the encryption context,
+/// the name-value pairs that were given to Encrypt. The response is held back until
+/// [`PendingResponse::release`] has checked that no permission was revoked in the meantime.
+///
+/// # Errors
+/// Among others: DENIED if the policies refuse the caller, OPEN_FAILED for a damaged blob or
+/// another context, and AUDIT_UNAVAILABLE if the use cannot be recorded.
 pub(crate) async fn decrypt(
     call: &RequestContext,
     request: DecryptRequest,
 ) -> Result<PendingResponse<DecryptResponse>, ApiError> {
     let context = convert::context(request.context)?;
     let record = begin_record(call, Action::Decrypt, &context);
-    let opened = call.audited(record, |barrier, record| {
+
+    // `audited` waits until this node is up to date, runs the closure, and writes the audit record
+    // of its success or failure.
+    let decryption = call.audited(record, |barrier, record| {
         let blob = &request.blob;
         let attributes = single_use(&context);
         let used = use_key_of_blob(call, barrier, Action::Decrypt, blob, attributes, record)?;
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
+
         let crypto = &call.node.crypto;
         let plaintext = crypto.decrypt(&used.authorized, &usable, &context, blob)?;
         Ok((plaintext, used))
     });
-    let ((plaintext, used), durable) = opened.await?;
+    let ((plaintext, used), durable_record) = decryption.await?;
+
+    // The plaintext can be read only with the proof that the audit record is on disk.
     let response = DecryptResponse {
-        plaintext: Bytes::copy_from_slice(plaintext.release(&durable).expose()),
+        plaintext: Bytes::copy_from_slice(plaintext.release(&durable_record).expose()),
         key_id: Bytes::copy_from_slice(used.key.key_id.as_bytes()),
         key_version: used.key.version.0,
         applied: convert::applied(call.node.replica.applied_index()),
@@ -127,6 +142,15 @@ pub(crate) async fn re_encrypt(
     Ok(PendingResponse::new(response, [from, to]))
 }
 
+/// Decrypts the ciphertext `blob` and encrypts its plaintext again, under the primary (current)
+/// version of the key `destination`. If `destination` is `None`, the blob's own key is used.
+///
+/// The plaintext never leaves this node. Returns the new ciphertext, the source key and the
+/// destination key. The two audit records are filled in here, and written by the calling function.
+///
+/// # Errors
+/// Fails if the client may not use one of the keys, or the blob does not decrypt. UNAVAILABLE if
+/// backups are required and no backup contains the destination's version yet.
 async fn move_blob(
     call: &RequestContext,
     blob: &[u8],
@@ -134,12 +158,17 @@ async fn move_blob(
     (source_context, context): &(EncryptionContext, EncryptionContext),
     records: &mut Records,
 ) -> Result<(Vec<u8>, AuthorizedKey, AuthorizedKey), ApiError> {
+    // Wait until this node knows every revocation that the cluster has confirmed.
     let barrier = call.barrier().await?;
+
     let attributes = single_use(source_context);
     let action = Action::ReEncryptFrom;
     let from = use_key_of_blob(call, &barrier, action, blob, attributes, &mut records.from)?;
-    // Under another key, a data key would open without any declaration.
+
+    // This counts as reading a device's archive without a stated reason. Otherwise a client could
+    // evade the policies for archives by first moving the archive's data key to another key.
     archive_read::authorize(call, &from, None)?;
+
     let destination = destination.unwrap_or_else(|| own_key(&from));
     let to = use_key(
         call,
@@ -149,6 +178,7 @@ async fn move_blob(
         single_use(context),
         &mut records.to,
     )?;
+
     let source = Source {
         authorized: &from.authorized,
         key: from.key.usable(KeyUsage::EncryptDecrypt)?,
@@ -160,14 +190,16 @@ async fn move_blob(
         key: to.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?,
         context,
     };
-    let moved = call.node.crypto.re_encrypt(&source, &target)?;
+    let new_blob = call.node.crypto.re_encrypt(&source, &target)?;
 
-    // Last, so that only a request that would succeed is to be repeated.
+    // After a restore, data under a version that no backup contains would be lost. This check comes
+    // last, so that a client is told to try again only if its request is otherwise valid.
     let is_same_version = from.key.key_id == to.key.key_id && from.key.version == to.key.version;
     if !is_same_version {
         backup_guard::admit_rewrap(&call.node, &to.key).await?;
     }
-    Ok((moved, from, to))
+
+    Ok((new_blob, from, to))
 }
 
 fn own_key(from: &AuthorizedKey) -> KeyRef {
@@ -245,7 +277,12 @@ fn use_key_of_blob(
     authorize(call, action, lookup, attributes, record, open_failed)
 }
 
-/// The key is authorized first: other callers do not learn which versions it has.
+/// Checks that the client may use the key in `lookup` for `action`, and counts the use against the
+/// client's quota. The key is noted in the audit record.
+///
+/// # Errors
+/// In this order: the policies deny the use; the quota is used up; the key lacks the requested
+/// version. `missing` makes that last error, unless a restore from a backup explains the loss.
 fn authorize(
     call: &RequestContext,
     action: Action,
@@ -254,21 +291,25 @@ fn authorize(
     record: &mut AuditRecord,
     missing: fn() -> ApiError,
 ) -> Result<AuthorizedKey, ApiError> {
-    let (key, missing) = match lookup {
+    // The error for a missing version is held back: a client without permission must not learn
+    // which versions the key has.
+    let (key, version_error) = match lookup {
         VersionLookup::Found(key) => {
             record.key_version = Some(key.version);
             (key, None)
         }
         VersionLookup::Missing(key, version) => {
-            let refusal = lost::version(&call.node, key.key_id, version).unwrap_or_else(missing);
-            (key, Some(refusal))
+            let lost_in_restore = lost::version(&call.node, key.key_id, version);
+            (key, Some(lost_in_restore.unwrap_or_else(missing)))
         }
     };
+
     let permitted = key_lookup::authorize_found(call, action, key, attributes, record)?;
     charge_quota(call, action, attributes)?;
-    match missing {
+
+    match version_error {
         None => Ok(permitted),
-        Some(refusal) => Err(refusal),
+        Some(error) => Err(error),
     }
 }
 
@@ -320,14 +361,21 @@ impl<T> PendingResponse<T> {
         }
     }
 
-    /// Releases the response after the last check: of the caller, the policies' epoch and the
-    /// key's.
+    /// Returns the response for sending, if the permissions under which it was made still hold.
+    ///
+    /// Writing the audit record takes time. If an operator disables the key during that write, for
+    /// example, the plaintext has already been computed, but must not leave the node.
     ///
     /// # Errors
-    /// When any of them has changed since the decision.
+    /// Fails, and drops the response, if in the meantime the client's identity has ended, an
+    /// operator has sealed (locked) the cluster, the policies have changed, or a key that was used
+    /// has changed.
     pub(crate) fn release(self, call: &RequestContext) -> Result<T, ApiError> {
         call.check_caller()?;
         call.node.check_manual_seal()?;
+
+        // Policies are not evaluated again: after any change of them, the client repeats its
+        // request.
         for grant in &self.grants {
             match grant {
                 ResponseGrant::Key(used) => {
@@ -338,6 +386,7 @@ impl<T> PendingResponse<T> {
                 ResponseGrant::Policies(authorized) => call.check_policies(authorized)?,
             }
         }
+
         Ok(self.response)
     }
 }

@@ -85,26 +85,40 @@ pub(crate) async fn schedule(
     })
 }
 
-/// Refuses a key or version that was used within the shortest waiting period.
+/// Refuses to schedule the destruction of a key version that was used in the last 7 days, since
+/// somebody probably still needs it. `version` 0 means every version of the key.
+///
+/// `uses` are the uses that the nodes have just reported, which the replicated state may still
+/// lack.
+///
+/// # Errors
+/// CONFLICT, with the age of the last use.
 fn check_unused(
     call: &RequestContext,
     key_id: KeyId,
     version: u32,
     uses: &[KeyUse],
 ) -> Result<(), ApiError> {
-    let reported = uses
+    let is_whole_key = version == 0;
+    let reported_times = uses
         .iter()
-        .filter(|it| it.key_id == key_id && [0, it.version].contains(&version));
-    let recorded_ms = call
-        .node
-        .replica
-        .read(|index| index.last_use_ms(key_id, version));
-    let used_ms = reported.map(|it| it.used_ms).fold(recorded_ms, u64::max);
-    let now_ms = call.node.retention.clock.read().confirmed_ms(used_ms);
-    let age_ms = now_ms.saturating_sub(used_ms);
-    if used_ms == 0 || age_ms > u64::from(DESTRUCTION_WAIT_MIN_S) * 1_000 + USE_PRECISION_MS {
+        .filter(|used| used.key_id == key_id && (is_whole_key || used.version == version))
+        .map(|used| used.used_ms);
+    let replica = &call.node.replica;
+    let recorded_ms = replica.read(|index| index.last_use_ms(key_id, version));
+    let last_use_ms = reported_times.fold(recorded_ms, u64::max);
+
+    // Confirmed time leaves out unexplained jumps of the clock, which would make a use seem old.
+    let now_ms = call.node.retention.clock.read().confirmed_ms(last_use_ms);
+    let age_ms = now_ms.saturating_sub(last_use_ms);
+
+    // Uses are recorded once an hour, so the true last use may be up to an hour later.
+    let recent_period_ms = u64::from(DESTRUCTION_WAIT_MIN_S) * 1_000 + USE_PRECISION_MS;
+    let was_never_used = last_use_ms == 0;
+    if was_never_used || age_ms > recent_period_ms {
         return Ok(());
     }
+
     let message = format!(
         "it was used in the last 7 days, about {} hours ago; `ward audit tail` shows by whom. To \
          destroy it all the same, use --force",

@@ -71,10 +71,19 @@ impl Waiting {
         reports.all(|it| it.is_some_and(|it| Duration::from_millis(it.age_ms) < time))
     }
 
+    /// Returns a sentence for the operator if a legal hold at `gateway` postpones the destruction
+    /// of this key, or if such a hold cannot be ruled out.
+    ///
+    /// A legal hold demands that a device's archived messages stay readable, and destroying the
+    /// device's key would make them unreadable. `None` means that this gateway is no obstacle: the
+    /// key belongs to no device, or the gateway has reported a complete list of holds without the
+    /// device.
     fn hold(&self, gateway: &Core, evidence: &Evidence) -> Option<String> {
         let core = &gateway.id;
         let device = self.key_name.strip_prefix(DEVICE_PREFIX)?;
-        let Some(report) = evidence.core(core).and_then(|it| it.report.as_ref()) else {
+
+        // A destruction cannot be undone, so missing information postpones it just as a hold does.
+        let Some(report) = evidence.core(core).and_then(|seen| seen.report.as_ref()) else {
             return Some(format!(
                 "the gateway {core} has not reported its legal holds; start or upgrade it, or, if \
                  it is gone, run `ward cluster revoke-gateway {core}`"
@@ -86,12 +95,16 @@ impl Waiting {
                  archive stats` on its host says why"
             ));
         }
-        if report.held_devices.iter().any(|it| it == device) {
+
+        let is_held = report.held_devices.iter().any(|held| held == device);
+        if is_held {
             return Some(format!(
                 "{device} is under a legal hold at the gateway {core}, until `ward archive \
                  release` on its host"
             ));
         }
+
+        // The list may still be incomplete, for example after the gateway's host was reinstalled.
         gateway.unreported_holds(report.archive.as_ref())
     }
 }

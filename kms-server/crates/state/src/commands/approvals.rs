@@ -28,38 +28,49 @@ pub struct RejectRequest {
 }
 
 impl ApproveRequest {
+    /// Records that the calling operator approves a request which needs two people. The request is
+    /// not executed here: the operator who made it (the proposer) sends it again afterwards.
+    ///
+    /// # Errors
+    /// Refuses if the request is unknown or has expired, if it differs from the request that the
+    /// approver has signed, or if the approver is not known to be independent of the proposer.
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let index = context.index;
         let operator = context.operator()?;
-        let waiting = alive(context.index, &self.approval_id, context.now_ms)?;
-        let signed = (self.request_sha256, self.target_revision, self.expires_ms);
-        if signed
-            != (
-                waiting.request_sha256,
-                waiting.target_revision,
-                waiting.expires_ms,
-            )
-        {
+        let waiting = alive(index, &self.approval_id, context.now_ms)?;
+
+        // The request may have been replaced under the same id since the approver read it.
+        let is_as_signed = self.request_sha256 == waiting.request_sha256
+            && self.target_revision == waiting.target_revision
+            && self.expires_ms == waiting.expires_ms;
+        if !is_as_signed {
             return Err(Refusal::Conflict);
         }
-        let index = context.index;
-        let key = &self.spki_sha256;
-        let invited = index.is_invited_by(operator, key, &waiting.proposer);
-        if operator == waiting.proposer || invited {
+
+        // One person could otherwise invite a second identity, and approve with that.
+        let key_hash = &self.spki_sha256;
+        let is_invited_by_proposer = index.is_invited_by(operator, key_hash, &waiting.proposer);
+        if operator == waiting.proposer || is_invited_by_proposer {
             return Err(Refusal::ApproverUnfit);
         }
-        sessions::check_approver(index, waiting, operator, key)?;
-        // The earlier approval may be void, which only the policies show.
-        if waiting.approver.is_none() || context.index.format_version() >= FORMAT_LATEST_APPROVER {
-            let mut record = waiting.clone();
-            record.approver = Some(Approver {
+        sessions::check_approver(index, waiting, operator, key_hash)?;
+
+        // A later approval replaces an earlier one, whose author may have lost the permission
+        // since. With an older format of the state the first approval stays, as it does on older
+        // nodes.
+        let is_first_approval = waiting.approver.is_none();
+        if is_first_approval || index.format_version() >= FORMAT_LATEST_APPROVER {
+            let mut approved = waiting.clone();
+            approved.approver = Some(Approver {
                 id: operator.to_owned(),
                 spki_sha256: self.spki_sha256,
             });
-            let record = Record::Approval(Box::new(record));
+            let record = Record::Approval(Box::new(approved));
             context
                 .writes
                 .put(RecordId::Approval(self.approval_id), record);
         }
+
         Ok(Outcome::RequestApproved)
     }
 }
@@ -91,23 +102,40 @@ pub struct Approved {
 }
 
 impl Approved {
+    /// Executes a command that a second operator has approved, and uses up the approval.
+    ///
+    /// # Errors
+    /// Refuses unless the approval exists, has not expired, and was requested by the calling
+    /// operator. Also refuses if the approver no longer counts, if the command's target has changed
+    /// since the request, or if the command itself is refused.
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let operator = context.operator()?;
         let approval = alive(context.index, &self.approval_id, context.now_ms)?;
-        let approver = approval.approver.as_ref();
-        let approver = approver.ok_or(Refusal::ApprovalNotFound)?;
-        let nested = matches!(*self.command, Command::Approved(_));
-        if nested || approval.proposer != operator {
+        let Some(approver) = &approval.approver else {
+            return Err(Refusal::ApprovalNotFound);
+        };
+
+        let wraps_another_approval = matches!(*self.command, Command::Approved(_));
+        let is_own_request = approval.proposer == operator;
+        if wraps_another_approval || !is_own_request {
             return Err(Refusal::ApprovalNotFound);
         }
+
+        // Since the approval, the approver may have been revoked, or a login may have shown that
+        // both operators are one person.
         if !context.index.is_accepted(approver) {
             return Err(Refusal::ApproverUnfit);
         }
         sessions::check_executor(context, approver)?;
-        // Something else changed it meanwhile: the approval was for the state before that.
-        if self.command.target_revision(context.index) != approval.target_revision {
+
+        // An approval to replace revision 3 of a policy, for example, must not overwrite revision
+        // 4.
+        let current_revision = self.command.target_revision(context.index);
+        if current_revision != approval.target_revision {
             return Err(Refusal::Conflict);
         }
+
+        // If the command is refused, all writes are discarded, so the approval is not used up.
         context.approver = Some(approver.id.clone());
         remove(&mut context.writes, approval.expires_ms, self.approval_id);
         self.command.apply(context)
@@ -180,27 +208,42 @@ fn requested(approval_id: ApprovalId, expires_ms: u64) -> Outcome {
     }
 }
 
-/// One operator cannot use up the requests of all others, nor other requests those for emergencies.
+/// Checks that one more request of the operator `proposer` may wait for a second operator's
+/// approval. There is a limit for all operators together, and a lower one for each, so that one
+/// operator cannot block the others.
+///
+/// Requests for a plaintext order, which lets devices send without encryption in an emergency, are
+/// counted separately against the same limits. Routine requests therefore cannot block them.
+///
+/// # Errors
+/// `ApprovalsFull` if one of the limits is reached.
 fn check_capacity(
     index: &Index,
     now_ms: u64,
     proposer: &str,
     new: &RequestApproval,
 ) -> Result<(), Refusal> {
-    let is_order = |message: &str, resource: &str| {
+    // With an older format of the state all requests count together, as they do on older nodes.
+    let is_plaintext_order = |message: &str, resource: &str| {
         index.format_version() >= FORMAT_SEPARATE_ORDERS
             && message == "PutPolicyRequest"
             && resource.starts_with(PLAIN_ORDER_PREFIX)
     };
-    let new_is_order = is_order(&new.message, &new.resource);
-    let mut counted: Vec<_> = index.approvals(now_ms).collect();
-    counted.retain(|it| is_order(&it.message, &it.resource) == new_is_order);
-    let own = counted.iter().filter(|it| it.proposer == proposer);
-    if own.count() >= APPROVALS_OF_ONE_MAX || counted.len() >= APPROVALS_MAX {
-        Err(Refusal::ApprovalsFull)
-    } else {
-        Ok(())
+
+    let is_emergency = is_plaintext_order(&new.message, &new.resource);
+    let of_same_kind: Vec<_> = index
+        .approvals(now_ms)
+        .filter(|waiting| is_plaintext_order(&waiting.message, &waiting.resource) == is_emergency)
+        .collect();
+    let own_count = of_same_kind
+        .iter()
+        .filter(|waiting| waiting.proposer == proposer)
+        .count();
+
+    if own_count >= APPROVALS_OF_ONE_MAX || of_same_kind.len() >= APPROVALS_MAX {
+        return Err(Refusal::ApprovalsFull);
     }
+    Ok(())
 }
 
 /// Deletes expired requests; every entry deletes a few.

@@ -21,18 +21,26 @@ pub struct ScheduleDestruction {
 }
 
 impl ScheduleDestruction {
+    /// Disables a key version at once, and records when its secret material may be deleted. Version
+    /// 0 means the whole key. Nothing is deleted here, so the destruction can still be cancelled.
+    ///
+    /// # Errors
+    /// Refuses an unknown key or version, one whose destruction is already scheduled or done, and a
+    /// caller who is no operator. The primary version, which encrypts new data, can be destroyed
+    /// only with the whole key.
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let index = context.index;
         let key_id = self.key_id;
         let version = self.version;
         let key = index.key(&key_id).ok_or(Refusal::KeyNotFound)?;
-        if index
-            .destruction(key_id, 0)
-            .or(index.destruction(key_id, version))
-            .is_some()
-        {
+
+        let destruction_of_key = index.destruction(key_id, 0);
+        let destruction_of_version = index.destruction(key_id, version);
+        if destruction_of_key.is_some() || destruction_of_version.is_some() {
             return Err(Refusal::Destroyed);
         }
+
+        // An application that still needs the key fails now, while there is time to cancel.
         let state = KeyState::Disabled;
         match version {
             0 => SetKeyState { key_id, state }.apply(context)?,
@@ -44,10 +52,11 @@ impl ScheduleDestruction {
             }
             .apply(context)?,
         };
-        // By the later of the two clocks: a leader whose clock is behind must not shorten the wait.
-        let due_ms = context
-            .now_ms
-            .saturating_add(u64::from(self.wait_s) * 1_000);
+
+        // `now_ms` is the later of the cluster's recorded time and the leader's clock, so a leader
+        // whose clock is behind cannot shorten the wait.
+        let wait_ms = u64::from(self.wait_s) * 1_000;
+        let due_ms = context.now_ms.saturating_add(wait_ms);
         let destruction = DestructionRecord {
             key_id,
             version,
@@ -56,8 +65,10 @@ impl ScheduleDestruction {
             due_ms,
             deletion: None,
         };
-        let due = RecordId::DestructionDue(due_ms, key_id, version);
-        context.writes.put(due, Record::DestructionDue);
+
+        // The leader's background job finds the destruction by this marker.
+        let due_marker = RecordId::DestructionDue(due_ms, key_id, version);
+        context.writes.put(due_marker, Record::DestructionDue);
         put(context, destruction);
         Ok(Outcome::KeyChanged { key_id })
     }
@@ -90,37 +101,50 @@ impl AdvanceDestruction {
         self.step == DestructionStep::Cancel
     }
 
+    /// Executes one step of the scheduled destruction of a key version (0 means the whole key).
+    ///
+    /// `Cancel` is possible until the secret material is deleted, and leaves the key or version
+    /// disabled. `Delete` is possible once the waiting period has ended. After that, `Certify`
+    /// records that the certificate of the destruction is in the audit log.
+    ///
+    /// # Errors
+    /// `DestructionNotFound` if none is scheduled, `Destroyed` for a cancellation that comes too
+    /// late, and `Conflict` for any other step at the wrong time.
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
         let key_id = self.key_id;
         let version = self.version;
         let stored = context.index.destruction(key_id, version);
         let mut destruction = stored.ok_or(Refusal::DestructionNotFound)?.clone();
-        let due = RecordId::DestructionDue(destruction.due_ms, key_id, version);
-        let uncertified = RecordId::UncertifiedDestruction(key_id, version);
+
+        // By these markers the leader's background job finds destructions to delete and to certify.
+        let due_marker = RecordId::DestructionDue(destruction.due_ms, key_id, version);
+        let uncertified_marker = RecordId::UncertifiedDestruction(key_id, version);
         let is_due = destruction.due_ms <= context.leader_time_ms;
+
+        // `deletion` is `None` until the step `Delete` has been executed.
         match (self.step, &mut destruction.deletion) {
             (DestructionStep::Cancel, None) => {
-                // The material of this version is gone with that of the whole key.
-                let whole = context.index.destruction(key_id, 0);
-                if whole.is_some_and(|whole| whole.deletion.is_some()) {
+                // A destruction of the whole key may have deleted this version already.
+                let of_whole_key = context.index.destruction(key_id, 0);
+                if of_whole_key.is_some_and(|whole| whole.deletion.is_some()) {
                     return Err(Refusal::Destroyed);
                 }
-                context.writes.remove(due);
-                context
-                    .writes
-                    .remove(RecordId::Destruction(key_id, version));
+
+                let record_id = RecordId::Destruction(key_id, version);
+                context.writes.remove(due_marker);
+                context.writes.remove(record_id);
             }
             (DestructionStep::Delete, deletion @ None) if is_due => {
                 *deletion = Some(self.delete(context)?);
-                context.writes.remove(due);
+                context.writes.remove(due_marker);
                 context
                     .writes
-                    .put(uncertified, Record::UncertifiedDestruction);
+                    .put(uncertified_marker, Record::UncertifiedDestruction);
                 put(context, destruction);
             }
             (DestructionStep::Certify, Some(deletion)) => {
                 deletion.certified_ms = context.leader_time_ms;
-                context.writes.remove(uncertified);
+                context.writes.remove(uncertified_marker);
                 put(context, destruction);
             }
             (DestructionStep::Cancel, Some(_)) => return Err(Refusal::Destroyed),
@@ -128,28 +152,41 @@ impl AdvanceDestruction {
                 return Err(Refusal::Conflict);
             }
         }
+
         Ok(Outcome::KeyChanged { key_id })
     }
 
-    /// Empties the sealed records, and marks their terms for erasure. The versions stay, so that
-    /// their numbers are not used again.
+    /// Removes the secret material of one key version, or of all if `self.version` is 0, from the
+    /// replicated state. Returns the facts for the certificate of the destruction.
+    ///
+    /// Old logs and snapshots still contain the material, encrypted under one of the cluster's
+    /// storage keys. The generations of those keys are called terms (unrelated to Raft's terms). So
+    /// this also requests the erasure of all terms up to the current one, which the nodes do later.
     fn delete(&self, context: &mut ApplyContext<'_>) -> Result<Deletion, Refusal> {
         let mut ring = context.index.key_ring().ok_or(Refusal::NotBegun)?;
+        let is_whole_key = self.version == 0;
         let mut predates_erase_keys = false;
+
         let versions = context.index.key_versions(&self.key_id);
-        for stored in versions.filter(|it| self.version == 0 || self.version == it.version) {
+        for stored in versions.filter(|stored| is_whole_key || stored.version == self.version) {
+            // Such an old version was once stored under a term that cannot be erased, so old copies
+            // of it may stay readable.
             predates_erase_keys |= stored.created_ms <= ring.unerasable_until_ms;
-            let mut version = VersionRecord {
+
+            // An empty record stays, so that the version's number is never used again.
+            let mut emptied = VersionRecord {
                 state: KeyState::Disabled,
                 ..stored.clone()
             };
-            version.sealed.record.clear();
-            let id = RecordId::KeyVersion(self.key_id, version.version);
-            context.writes.put_new(id, Record::KeyVersion(version));
+            emptied.sealed.record.clear();
+            let id = RecordId::KeyVersion(self.key_id, emptied.version);
+            context.writes.put_new(id, Record::KeyVersion(emptied));
         }
+
         let term = ring.active_term;
         ring.erase_through = term;
         key_ring::put(context, ring);
+
         Ok(Deletion {
             deleted_ms: context.leader_time_ms,
             term,
