@@ -11,30 +11,43 @@ use inventory::containment::action;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, Device};
 
-/// Replaces the order `seen` with `observe` for the same case, or ends it.
+/// Relaxes the containment (quarantine) of the device `id` to the level `to`. The level `None` ends
+/// the containment; any other is ordered for the same incident case as before.
+///
+/// `seen` is the containment order on which the caller has based this decision.
+///
+/// # Errors
+///
+/// `CONFLICT` if somebody else has changed the device's order since `seen`, and any error of the
+/// calls to the cluster.
 pub(crate) async fn lower(
     client: &Client,
     id: &str,
     seen: &Containment,
     to: ContainLevel,
 ) -> Result<(), Error> {
+    // The cluster has no compare-and-swap for orders, so check both before and after the write.
     require_unchanged(client, id, seen).await?;
     if seen.level == to {
         return Ok(());
     }
-    let answer = if to == ContainLevel::None {
+
+    let updated_device = if to == ContainLevel::None {
         client.release_device(id).await?
     } else {
         let order = ContainOrder {
             case_id: Some(seen.case_id.clone()),
             ..ContainOrder::of(to)
         };
+        // The gateways' confirmations are not awaited.
         client
             .contain_device_waiting(id, &order, Duration::ZERO)
             .await?
             .device
     };
-    Box::pin(restore_replaced(client, seen, to, &answer)).await
+
+    // If the write has overwritten an order that arrived after the first check, try to restore it.
+    Box::pin(restore_replaced(client, seen, to, &updated_device)).await
 }
 
 pub(super) async fn require_unchanged(
@@ -55,27 +68,45 @@ pub(super) async fn require_unchanged(
     Err(Error::new(Reason::Conflict, message))
 }
 
-/// Fails with `CONFLICT` unless the order of level `own` was the only one since `seen`.
+/// Checks whether the containment order that the caller has just given overwrote somebody else's.
+/// If so, and the other order was at least as strict, gives the other order again.
+///
+/// For example, a colleague isolates a pump just before the caller's release arrives. The pump is
+/// then isolated again. `seen` is the order that the caller had read before its write, `own` the
+/// level that it has ordered, and `answer` the device as the cluster returned it after the write.
+///
+/// # Errors
+///
+/// `CONFLICT` whenever another order came in between, even if it was restored: a person must check
+/// the device.
 pub(super) async fn restore_replaced(
     client: &Client,
     seen: &Containment,
     own: ContainLevel,
     answer: &Device,
 ) -> Result<(), Error> {
-    if answer.containment.epoch <= seen.epoch + 1 {
+    // Each order raises the device's epoch by one.
+    let was_only_order = answer.containment.epoch <= seen.epoch + 1;
+    if was_only_order {
         return Ok(());
     }
+
+    // If the history cannot be read, nothing is restored, but the conflict is still reported.
     let id = &answer.id;
-    let history = client.containment_detail(id).await.map(|it| it.history);
-    let history = history.unwrap_or_default();
+    let history = client
+        .containment_detail(id)
+        .await
+        .map(|detail| detail.history)
+        .unwrap_or_default();
+
     let mut message = format!("another order for {id} came at the same moment");
-    if let Some(lost) = replaced(&history, seen, own) {
+    if let Some(overwritten) = replaced(&history, seen, own) {
         let order = ContainOrder {
-            level: lost.level,
-            services: lost.services.clone(),
-            case_id: Some(lost.case_id.clone()),
+            level: overwritten.level,
+            services: overwritten.services.clone(),
+            case_id: Some(overwritten.case_id.clone()),
         };
-        message += &format!(" ({} by {}), and ", action(lost), lost.by);
+        message += &format!(" ({} by {}), and ", action(overwritten), overwritten.by);
         message += &match client.contain_device(id, &order).await {
             Ok(_) => "was interrupted and given again".to_owned(),
             Err(error) => format!("WAS ENDED, and giving it again failed: {error}"),
@@ -83,23 +114,40 @@ pub(super) async fn restore_replaced(
     } else {
         message += ", and may have been ended";
     }
+
     message += &format!("; check `ward device show {id}` now");
     Err(Error::new(Reason::Conflict, message))
 }
 
-/// The order, at least as strict, that came between `seen` and the own one, if that is the latest.
+/// Finds somebody else's containment order that the caller has overwritten and should restore.
+///
+/// `history` has a device's orders, the oldest first. The caller had read the order `seen`, and
+/// then ordered the level `own`. The result is the last order but one, if that is newer than `seen`
+/// and at least as strict as `own`. `None` means that there is no such order, or that the last
+/// order may not be the caller's.
 fn replaced<'a>(
     history: &'a [Containment],
     seen: &Containment,
     own: ContainLevel,
 ) -> Option<&'a Containment> {
-    let [earlier @ .., other, last] = history else {
+    let [earlier @ .., previous, last] = history else {
         return None;
     };
-    // A change of the offline allowance raises the epoch of `seen` too.
-    let is_new = |it: &Containment| it.epoch > seen.epoch && it.ordered_ms != seen.ordered_ms;
-    let is_own = last.level == own && !earlier.iter().any(|it| is_new(it) && it.level == own);
-    (is_own && is_new(other) && other.level >= own.max(ContainLevel::Observe)).then_some(other)
+
+    // The epoch counts changes, but also rises without a new order, when the time for which a
+    // device may work offline is changed. So the time of the order must differ too.
+    let is_after_seen =
+        |order: &Containment| order.epoch > seen.epoch && order.ordered_ms != seen.ordered_ms;
+
+    // The caller's order is recognized by its level. If an earlier new order has that level too,
+    // the last one may be somebody's later decision, which must stay.
+    let may_be_own = |order: &Containment| is_after_seen(order) && order.level == own;
+    let is_last_own = last.level == own && !earlier.iter().any(may_be_own);
+
+    // `Observe` is the mildest containment. An overwritten release is never restored.
+    let level_min = own.max(ContainLevel::Observe);
+    let should_restore = is_last_own && is_after_seen(previous) && previous.level >= level_min;
+    should_restore.then_some(previous)
 }
 
 #[cfg(test)]

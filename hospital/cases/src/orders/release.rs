@@ -138,49 +138,66 @@ struct Move {
     overridden: Vec<String>,
 }
 
+/// Decides which of the contained (quarantined) devices `ids` of an incident case take their next
+/// step back to normal service. No order is given here.
+///
+/// A device returns in two steps: first to `Observe`, where its traffic flows but is watched, and
+/// later to no containment. A step needs the case's checks, such as that of the firmware, to be
+/// settled (passed or skipped). `is_forced` overrides the checks, but never moves a device whose
+/// state is unknown or whose order this case may not end.
+///
+/// Returns the devices that stay as they are, each with its reason, and the steps of the others.
 fn decide(case: &Case, facts: &Facts, ids: Vec<String>, is_forced: bool) -> (Released, Vec<Move>) {
-    let mut unsettled = HashMap::<_, Vec<_>>::new();
+    let mut unsettled_by_device = HashMap::<_, Vec<_>>::new();
     for check in Check::ALL {
         for found in checked(case, check, |device| facts.check(case, check, device)).devices {
             if !found.verdict.state.is_settled() {
-                let step = check.id();
-                let state = found.verdict.state.as_str();
-                let why = (format!("{step} {state}"), found.verdict.detail);
-                unsettled
-                    .entry(found.device)
-                    .or_default()
-                    .push((check, why));
+                let label = format!("{} {}", check.id(), found.verdict.state.as_str());
+                let unsettled = unsettled_by_device.entry(found.device).or_default();
+                unsettled.push((check, label, found.verdict.detail));
             }
         }
     }
-    let mut released = Released::default();
+
+    let mut staying = Released::default();
     let mut moves = Vec::new();
     for device in ids {
-        let (from, has_returned, other_case) = match facts.stage(case, &device) {
+        let (from, has_taken_first_step, other_case) = match facts.stage(case, &device) {
             Ok(stage) => stage,
             Err(verdict) => {
-                released.held.insert(device, verdict.detail);
+                staying.held.insert(device, verdict.detail);
                 continue;
             }
         };
-        if let Some(why) = obstacle(case, &from) {
-            released.left_out.insert(device, why);
+        if let Some(reason) = obstacle(case, &from) {
+            staying.left_out.insert(device, reason);
             continue;
         }
-        let to = if has_returned {
+
+        let to = if has_taken_first_step {
             ContainLevel::None
         } else {
             ContainLevel::Observe
         };
-        let own = unsettled.remove(&device).unwrap_or_default().into_iter();
-        let own = own.filter(|(check, _)| precedes(*check, to));
-        let mut reasons: Vec<_> = own.map(|(_, why)| why).collect();
-        if let Some(other) = other_case.filter(|_| from.level > ContainLevel::Observe) {
-            let detail = format!("its order has replaced one of case {other}");
-            reasons.push(("another case".to_owned(), detail));
+
+        // The check of the watching period is required only for the second step.
+        let mut objections = Vec::new();
+        for (check, label, detail) in unsettled_by_device.remove(&device).unwrap_or_default() {
+            if precedes(check, to) {
+                objections.push((label, detail));
+            }
         }
-        if reasons.is_empty() || is_forced {
-            let overridden = reasons.into_iter().map(|(what, _)| what).collect();
+
+        // A device has one order at a time. If this case's order has replaced that of another case,
+        // the other case may still rely on the block. `is_forced` overrides this too.
+        let is_blocked = from.level > ContainLevel::Observe;
+        if is_blocked && let Some(other) = other_case {
+            let detail = format!("its order has replaced one of case {other}");
+            objections.push(("another case".to_owned(), detail));
+        }
+
+        if objections.is_empty() || is_forced {
+            let overridden = objections.into_iter().map(|(label, _)| label).collect();
             moves.push(Move {
                 device,
                 from,
@@ -188,12 +205,14 @@ fn decide(case: &Case, facts: &Facts, ids: Vec<String>, is_forced: bool) -> (Rel
                 overridden,
             });
         } else {
-            let reasons = reasons.iter().map(|(what, why)| format!("{what}: {why}"));
-            let reasons: Vec<_> = reasons.collect();
-            released.held.insert(device, reasons.join(". "));
+            let sentences: Vec<_> = objections
+                .iter()
+                .map(|(label, detail)| format!("{label}: {detail}"))
+                .collect();
+            staying.held.insert(device, sentences.join(". "));
         }
     }
-    (released, moves)
+    (staying, moves)
 }
 
 fn obstacle(case: &Case, order: &Containment) -> Option<String> {

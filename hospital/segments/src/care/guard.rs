@@ -30,23 +30,34 @@ use crate::plan::{OrderDocuments, Segments};
 #[derive(Debug, Default, Serialize)]
 pub struct Warnings(pub Vec<String>);
 
-/// Stores what makes a change harmless. The caller then makes the change; if that fails, no rule
-/// has become stricter.
+/// Checks that a planned change will not make firewalls cut off a device of life support or unknown
+/// criticality, and stores the exemptions from filtering that this needs.
+///
+/// The change itself is not made here. After `Ok`, the caller makes it and shows the warnings. If
+/// the change then fails, the stored exemptions have made no firewall rule stricter.
 ///
 /// # Errors
 ///
-/// `INVALID_ARGUMENT` if the change would still cut off traffic; those of reading and writing.
+/// `INVALID_ARGUMENT` if the change would cut off such a device despite the exemptions, or would
+/// end the filtering of a contained (quarantined) device's port. Also fails if storing fails, or if
+/// reading fails for a reason that may pass.
 pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Error> {
     let mut attempts = 1;
-
     loop {
         let review = match Box::pin(read_and_review(client, change)).await {
             Ok(Some(review)) => review,
+            // Nothing is filtered, or the change concerns no device or service.
             Ok(None) => return Ok(Warnings::default()),
+            // Trying again would not help, for example with older nodes or without the permission
+            // to read. The change is allowed, with a warning that it was not checked.
             Err(error) if LASTING.contains(&error.reason()) => return Ok(unchecked(&error)),
             Err(error) => return Err(error),
         };
+
+        // Any remaining loss of traffic refuses the change.
         refusal(&review.losses)?;
+
+        // A box, the small gateway in front of a device, filters its port only for a single device.
         if let Some(id) = &review.opened_port {
             return Err(Error::invalid(format!(
                 "nothing was changed: with a second device, the box of {id} would no longer apply \
@@ -55,6 +66,7 @@ pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Erro
         }
 
         match Box::pin(review.store(client)).await {
+            // Somebody else has changed the rules since they were read, so review them again.
             Err(error) if error.reason() == Reason::Conflict && attempts < GUARD_ATTEMPTS_MAX => {
                 attempts += 1;
             }
@@ -70,10 +82,15 @@ const LASTING: [Reason; 3] = [
     Reason::VersionNewer,
 ];
 
-/// `None` where nothing is filtered.
+/// Works out which traffic devices of life support or unknown criticality would lose through
+/// `change`, and which exemptions from filtering prevent that. Nothing is stored.
+///
+/// A hospital has thousands of devices, so all of them are read only if the result depends on them.
+/// `None` means that no review is needed: the change concerns no device or service, or nothing is
+/// filtered, because no rules are enforced and no device is contained (quarantined).
 async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<Review>, Error> {
-    let named = change.devices();
-    if named.is_empty() && !change.has_services() {
+    let changed_devices = change.devices();
+    if changed_devices.is_empty() && !change.has_services() {
         return Ok(None);
     }
 
@@ -84,39 +101,42 @@ async fn read_and_review(client: &Client, change: Change<'_>) -> Result<Option<R
         return Ok(None);
     }
 
-    // Such a change only ends filtering, and needs its devices for warnings alone.
-    if matches!(change, Change::CriticalClass { .. }) && named.len() > GUARD_DEVICES_MAX {
+    // Declaring a class of devices critical only ends filtering. Its devices would be needed for
+    // warnings alone, so those of a large class are not read.
+    let makes_class_critical = matches!(change, Change::CriticalClass { .. });
+    if makes_class_critical && changed_devices.len() > GUARD_DEVICES_MAX {
         let site = Site::load(client, documents, BTreeSet::new()).await?;
         return review(&site.declarations, change, &site.sightings).map(Some);
     }
 
-    contained.retain(|device| !named.contains(device.id.as_str()));
-    let mut site = Site::load(client, documents, named).await?;
+    // Read the changed devices, the contained ones, and those that depend on the change.
+    contained.retain(|device| !changed_devices.contains(device.id.as_str()));
+    let mut site = Site::load(client, documents, changed_devices).await?;
     site.add_contained(client, contained).await?;
     if change.has_services() {
         site.add_services(client).await?;
     }
     Box::pin(site.add_dependents(client, change)).await?;
 
+    // The collector knows which devices were seen at the affected addresses. Without its answer,
+    // any device with a range of addresses may be there, so `complete` reads all devices.
     let networks = site.declarations.networks_at_stake(change)?;
     Box::pin(site.observe(client, &networks)).await?;
-
-    // Any device's pool may have one of these addresses.
     if site.collector_error.is_some() {
         site.sightings.lacks_collector = true;
         site.complete(client).await?;
     }
 
-    let mut decided = review(&site.declarations, change, &site.sightings)?;
-    if decided.depends_on_others && !site.is_complete {
+    let mut reviewed = review(&site.declarations, change, &site.sightings)?;
+    let needs_unread_devices = reviewed.depends_on_others && !site.is_complete;
+    if needs_unread_devices {
         site.complete(client).await?;
-        decided = review(&site.declarations, change, &site.sightings)?;
+        reviewed = review(&site.declarations, change, &site.sightings)?;
     }
 
-    decided
-        .warnings
-        .extend(site.collector_error.as_ref().map(unobserved));
-    Ok(Some(decided))
+    let collector_warning = site.collector_error.as_ref().map(unobserved);
+    reviewed.warnings.extend(collector_warning);
+    Ok(Some(reviewed))
 }
 
 /// What firewalls drop of one critical device now, although nobody has chosen that.

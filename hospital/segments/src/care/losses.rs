@@ -255,38 +255,53 @@ impl Comparison<'_> {
         losses
     }
 
+    /// Returns the reasons why `device`, which is or may be life support, loses traffic at
+    /// `address` when the firewall rules change from `self.before` to `self.after`.
+    ///
+    /// An empty list means that the device loses nothing new there, or that a person has chosen the
+    /// loss by naming this device. An isolated address has no traffic through the firewall at all;
+    /// a filtered address has only the traffic that the allow-list of its network segment permits.
     fn at_address(&self, device: &Protected<'_>, address: IpAddr) -> Vec<Cause> {
-        if self.before.isolated.contains(&address) || self.after.is_included_at(address, device.id)
-        {
+        // Either nothing is left to lose, or a person has named this device when containing
+        // (quarantining) another one at the same address.
+        let was_isolated = self.before.isolated.contains(&address);
+        if was_isolated || self.after.is_included_at(address, device.id) {
             return Vec::new();
         }
 
-        let filtered = || match self.after.ordered_for(address) {
-            Some(other) if other != device.id => Cause::Order {
+        // If the address is blocked because another device is contained, the cause names that
+        // device.
+        let cause_of_blocking = || match self.after.ordered_for(address) {
+            Some(contained) if contained != device.id => Cause::Order {
                 address,
-                device: other.to_owned(),
+                device: contained.to_owned(),
             },
             Some(_) | None => Cause::Filtered { address },
         };
         if self.after.isolated.contains(&address) {
-            return vec![filtered()];
+            return vec![cause_of_blocking()];
         }
 
-        let Some(rules) = self.after.filtering(address) else {
+        let Some(new_rules) = self.after.filtering(address) else {
             return Vec::new();
         };
-        let former = self.before.filtering(address);
+        let former_rules = self.before.filtering(address);
 
-        let mut causes = match former {
-            Some(former) => self.lost_permissions(former, rules, address),
-            None if device.is_filtered_by_name(rules)
-                && self.has_entries(device, rules, address) =>
-            {
-                Vec::new()
+        let mut causes = if let Some(former_rules) = former_rules {
+            self.lost_permissions(former_rules, new_rules, address)
+        } else {
+            // Filtering begins here. A person must have chosen that for the device, and the
+            // device's entries in the allow-list must apply at this address.
+            let is_intended = device.is_filtered_by_name(new_rules)
+                && self.has_entries(device, new_rules, address);
+            if !is_intended {
+                return vec![cause_of_blocking()];
             }
-            None => return vec![filtered()],
+            Vec::new()
         };
-        causes.extend(lost_routes(device, address, former, rules));
+
+        // Even intended filtering must not drop the device's connections to its gateways.
+        causes.extend(lost_routes(device, address, former_rules, new_rules));
         causes
     }
 
@@ -320,11 +335,17 @@ impl Comparison<'_> {
             .collect()
     }
 
-    /// An entry is needless only by evidence, or as a visitor's access that was to end anyway.
+    /// Returns `true` if the device at `address` may depend on `permit`, an entry in a firewall's
+    /// allow-list, so that removing the entry counts as a loss of traffic.
+    ///
+    /// An entry that was seen in use is always needed. Any other is presumed to be needed, with two
+    /// exceptions: the network sensor has watched the address well enough to show that the entry is
+    /// unused, or the entry is a temporary inbound access, such as a vendor's remote maintenance.
     fn may_be_needed(&self, permit: &Permit, address: IpAddr) -> bool {
-        let is_visit = permit.until_ms != 0 && permit.direction == Direction::In;
+        // `until_ms` is 0 for an entry that never expires.
+        let is_temporary_access = permit.until_ms != 0 && permit.direction == Direction::In;
         let Some(host) = self.sightings.traffic.get(&address) else {
-            return !is_visit;
+            return !is_temporary_access;
         };
 
         let crossings = Crossing::of_host(host);
@@ -332,16 +353,19 @@ impl Comparison<'_> {
             .iter()
             .any(|crossing| permit.covers(&crossing.connection));
 
+        // Seeing no use proves something only if the observation was long, is recent, and has
+        // dropped nothing. It never proves that ICMP is unused.
         let observed_ms = host
             .observed_until_ms
             .saturating_sub(host.observed_since_ms);
         let pause_ms = self.sightings.now_ms.saturating_sub(host.observed_until_ms);
-        let is_observed = observed_ms >= SEGMENT_OBSERVED_DAYS_MIN * DAY_MS
+        let would_have_seen_use = observed_ms >= SEGMENT_OBSERVED_DAYS_MIN * DAY_MS
             && pause_ms <= SENSOR_PAUSE_MAX_MS
             && host.dropped_ms == 0
             && permit.transport != Transport::Icmp;
 
-        is_used || !(is_visit || is_observed)
+        let is_removable_if_unused = is_temporary_access || would_have_seen_use;
+        is_used || !is_removable_if_unused
     }
 
     /// No sensor shows whether an entry is in use at a box.
@@ -375,26 +399,40 @@ impl Comparison<'_> {
             .collect()
     }
 
-    /// Also while it is not filtered, since that can change before the entry ends.
+    /// Returns a loss if the new firewall rules give a life-support device an outbound permission
+    /// with a new expiry date. For example, "the ventilator may reach its server until Friday"
+    /// would cut off the ventilator on Friday, without anybody acting then.
+    ///
+    /// This applies even while the device is not filtered, since filtering can begin before that
+    /// date. `None` means that there is no such permission, or that the device is not known to be
+    /// life support.
     fn by_expiry(&self, device: &Protected<'_>) -> Option<Loss> {
-        let addresses = device.addresses.iter().filter(|_| device.is_life_support);
-        let mut segments = addresses.filter_map(|address| self.after.segment_of(*address));
+        if !device.is_life_support {
+            return None;
+        }
 
-        let rules = segments.find(|rules| {
-            let former = self.before.segment(&rules.name);
-            let is_new = |permit: &Permit| {
-                let mut known = former.iter().flat_map(|former| &former.permits);
-                !known
+        for &address in &device.addresses {
+            let Some(rules) = self.after.segment_of(address) else {
+                continue;
+            };
+
+            // An entry that had the same expiry date before is not caused by this change.
+            let former_rules = self.before.segment(&rules.name);
+            let had_same_expiry = |permit: &Permit| {
+                former_rules
+                    .iter()
+                    .flat_map(|former| &former.permits)
                     .any(|known| known.number == permit.number && known.until_ms == permit.until_ms)
             };
 
-            rules
-                .permits_of(device.id, self.sightings.now_ms)
-                .any(|permit| {
-                    permit.until_ms != 0 && permit.direction == Direction::Out && is_new(permit)
-                })
-        })?;
-        Some(device.loses(Some(rules), Cause::Expiry))
+            for permit in rules.permits_of(device.id, self.sightings.now_ms) {
+                let expires = permit.until_ms != 0;
+                if expires && permit.direction == Direction::Out && !had_same_expiry(permit) {
+                    return Some(device.loses(Some(rules), Cause::Expiry));
+                }
+            }
+        }
+        None
     }
 }
 

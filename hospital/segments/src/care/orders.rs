@@ -283,45 +283,45 @@ pub(super) fn decide(
 }
 
 impl Decision {
-    /// The document of the order that `device` now has. It continues that of an order that was
-    /// replaced or repeated.
+    /// Builds the record that tells firewalls which addresses to spare, and which further ones to
+    /// block, under the containment (quarantine) order of `device`. The record of an order that was
+    /// replaced or repeated is continued.
+    ///
+    /// An address is spared if another device of life support or unknown criticality is there. For
+    /// example, a ventilator may have taken over the address of an infected workstation. `included`
+    /// lists the devices that a person has agreed to cut off too; no address is spared for those.
     pub(super) fn document(&self, device: &Device, included: &[String]) -> OrderAddresses {
         let former = document_of(&self.documents, device)
             .cloned()
             .unwrap_or_default();
         let included = BTreeSet::from_iter(included.iter().chain(&former.included));
-        let unnamed_at = |address: &IpAddr| {
-            let mut devices = self.protected.get(address).into_iter().flatten();
-            devices.find(|id| !included.contains(id))
+        let device_to_spare_at = |address: &IpAddr| {
+            let mut critical_devices = self.protected.get(address).into_iter().flatten();
+            critical_devices.find(|id| !included.contains(id))
         };
 
+        // Firewalls find the device's addresses in its routes. `blocked` has only the additions:
+        // addresses shared with an included device, and those of the former record.
         let mut blocked = self.forced.get(&device.id).cloned().unwrap_or_default();
-        blocked.extend(
-            former
-                .blocked
-                .iter()
-                .filter_map(|text| text.parse::<IpAddr>().ok()),
-        );
+        for text in &former.blocked {
+            blocked.extend(text.parse::<IpAddr>().ok());
+        }
 
-        let filtered = self
-            .filtered
-            .get(&device.id)
-            .into_iter()
-            .flatten()
-            .chain(&blocked);
-        let mut spared: BTreeMap<_, _> = filtered
-            .filter_map(|address| Some((address.to_string(), unnamed_at(address)?.clone())))
-            .collect();
-        blocked.retain(|address| unnamed_at(address).is_none());
+        // Sparing wins over blocking, for both kinds of address.
+        let route_addresses = self.filtered.get(&device.id).into_iter().flatten();
+        let mut spared = BTreeMap::new();
+        for address in route_addresses.chain(&blocked) {
+            if let Some(id) = device_to_spare_at(address) {
+                spared.insert(address.to_string(), id.clone());
+            }
+        }
+        blocked.retain(|address| device_to_spare_at(address).is_none());
 
-        // Only an observation shows that a spared device has left.
+        // Without observations of the network, nothing shows that a spared device has left its
+        // address, so the address stays spared.
         if !self.is_observed {
-            spared.extend(
-                former
-                    .spared
-                    .into_iter()
-                    .filter(|(_, id)| !included.contains(id)),
-            );
+            let formerly_spared = former.spared.into_iter();
+            spared.extend(formerly_spared.filter(|(_, id)| !included.contains(id)));
         }
 
         OrderAddresses {

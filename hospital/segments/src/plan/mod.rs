@@ -49,17 +49,27 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Fails if a segment is not valid, or has an address of another.
+    /// Computes the firewall rules for all network segments and all contained (quarantined)
+    /// devices.
+    ///
+    /// `declared` has the devices with their routes and containment orders. `orders` has the
+    /// addresses that each order additionally blocks or spares. Observed traffic is deliberately no
+    /// input, so that an intruder cannot create a rule by sending packets.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a segment is not valid, or if two segments overlap.
     pub fn new(
         segments: &Segments,
         orders: &OrderDocuments,
         declared: &Declared,
     ) -> Result<Self, Error> {
-        let devices = declared
+        let devices: Devices<'_> = declared
             .devices
             .iter()
-            .filter(|device| !device.is_retired());
-        let devices: Devices<'_> = devices.map(|device| (device.id.as_str(), device)).collect();
+            .filter(|device| !device.is_retired())
+            .map(|device| (device.id.as_str(), device))
+            .collect();
         let mut plan = Self {
             sources: Sources::of(declared),
             former: former_addresses(segments, orders, &devices),
@@ -67,27 +77,34 @@ impl Plan {
         };
 
         for (name, document) in segments {
-            let rules = plan.rules(name, document);
-            plan.segments
-                .push(rules.map_err(|error| unreadable(name, &error))?);
+            let parsed = plan.rules(name, document);
+            let rules = parsed.map_err(|error| unreadable(name, &error))?;
+            plan.segments.push(rules);
         }
         plan.check_overlaps()?;
 
+        // Devices of life support or unknown criticality stay unfiltered unless a person named
+        // them.
         let rules = &mut plan.segments;
         leave_out(rules, &devices, &plan.sources);
-        (plan.orders, plan.ordered) = apply_orders(rules, declared, &plan.sources, orders);
 
+        // Containment comes first, because it limits which routes and services are permitted.
+        (plan.orders, plan.ordered) = apply_orders(rules, declared, &plan.sources, orders);
         let restrictions = Restrictions::of(&plan.ordered, &devices);
         permit_routes(rules, declared, &plan.sources, &restrictions);
         permit_open_services(rules, &devices, &mut plan.orders);
 
+        // Note which other devices a person has agreed to cut off with each contained device.
         for device in orders.keys().filter_map(|id| devices.get(id.as_str())) {
             let included = document_of(orders, device).map(|document| document.included.clone());
             plan.included
                 .insert(device.id.clone(), included.unwrap_or_default());
         }
+
+        // If several orders apply at one address, the strictest counts.
         for (address, levels) in &plan.ordered {
-            if levels.values().any(|level| *level == ContainLevel::Isolate) {
+            let is_isolated = levels.values().any(|level| *level == ContainLevel::Isolate);
+            if is_isolated {
                 plan.isolated.insert(*address);
             }
         }
@@ -134,20 +151,28 @@ impl Plan {
             .is_some_and(|it| it.is_restricted(address) || it.included.contains(device_id))
     }
 
-    /// Whether firewalls let a connection pass at the end of its member.
+    /// Returns `true` if the firewall rules for the address `connection.member` let the connection
+    /// pass at `time_ms`. The time matters because permissions can expire.
+    ///
+    /// Only that end is judged. The rules for the other end, `connection.peer`, may still drop the
+    /// connection.
     pub(crate) fn passes(&self, connection: &Connection, time_ms: u64) -> bool {
         let member = connection.member;
-        if self
-            .segment_of(member)
-            .is_some_and(|rules| rules.contains(connection.peer))
-        {
+
+        // Traffic within one network segment never reaches a firewall, even from an isolated host.
+        let segment = self.segment_of(member);
+        let is_within_segment = segment.is_some_and(|rules| rules.contains(connection.peer));
+        if is_within_segment {
             return true;
         }
 
-        !self.isolated.contains(&member)
-            && self
-                .filtering(member)
-                .is_none_or(|rules| rules.permits(connection, time_ms))
+        if self.isolated.contains(&member) {
+            return false;
+        }
+
+        // An address that no segment filters may communicate freely.
+        let allow_list = self.filtering(member);
+        allow_list.is_none_or(|rules| rules.permits(connection, time_ms))
     }
 
     /// The addresses that firewalls restrict by this plan and not by `other`, with their devices.
