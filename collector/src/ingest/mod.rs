@@ -94,6 +94,15 @@ enum Ignored {
     Unserved,
 }
 
+/// Turns the records in one gateway's report into `changes` of the collector's data, such as
+/// traffic counts, events and alarms. The caller stores the changes.
+///
+/// Returns how many records were new, repeated, ignored or lost. A record that is malformed, or is
+/// about a device that the gateway does not serve, is ignored and does not fail the report: sending
+/// it again would not help.
+///
+/// # Errors
+/// Fails only if the collector's database, `store`, cannot be read.
 pub(crate) fn records(
     (observations, store): (&Observations, &Store),
     (view, role): (&ClusterView, GatewayRole),
@@ -117,28 +126,45 @@ pub(crate) fn records(
         counted: volume::Counted::new(),
         tally: Tally::default(),
     };
+
+    // Check for a loss of the database first, since the new records would hide it.
     ingest.tally.store_lost_ms = ingest.check_store(store, &report.request)?;
+
+    // The gateway's clock may be wrong, so its times are converted to the collector's clock.
     let encoded = &report.request.records;
     let decoded: Vec<_> = encoded.iter().map(|bytes| decode(bytes)).collect();
-    let times = clock.correct(decoded.iter().map(|it| it.as_ref().map(|it| it.time_ms)));
-    for ((bytes, record), time) in encoded.iter().zip(decoded).zip(times) {
+    let gateway_times = decoded
+        .iter()
+        .map(|record| record.as_ref().map(|record| record.time_ms));
+    let corrected_times = clock.correct(gateway_times);
+
+    for ((bytes, record), time) in encoded.iter().zip(decoded).zip(corrected_times) {
         let Some(record) = record else {
             ingest.count(Err(Ignored::Malformed));
             continue;
         };
-        (ingest.sequence, ingest.time) = (record.sequence, time);
+        ingest.sequence = record.sequence;
+        ingest.time = time;
+
+        // A gateway repeats records until they are acknowledged, but each must count only once.
         if ingest.is_new(store, &record, bytes)? {
             let outcome = ingest.record(record);
             ingest.count(outcome);
         }
     }
+
+    // Report devices that claim a name or number which another device has too.
     ingest.report_duplicates();
-    (ingest.sequence, ingest.time) = (0, clock.now());
+
+    // Alarms about unusual kinds and volumes of messages belong to no single record.
+    ingest.sequence = 0;
+    ingest.time = clock.now();
     ingest.check_new_kinds();
     for activity in &report.request.activity {
         ingest.check_used_kinds(activity, clock);
     }
     ingest.check_volumes(store)?;
+
     Ok(ingest.finish(report, clock))
 }
 

@@ -12,63 +12,82 @@ use crate::model::{Log, RecordKey};
 use crate::store::Store;
 
 impl Ingest<'_> {
-    /// Notices that the store lacks records which the gateway was acknowledged. Returns when that
-    /// was last so.
+    /// Notices that the collector's database lacks records which the collector had acknowledged to
+    /// this gateway, for example after a restore from a backup. Each loss is reported once, as an
+    /// event.
+    ///
+    /// Returns the time at which the latest loss was noticed, or 0 if there was none. When that
+    /// value changes, the gateway reports all its knowledge of its devices again.
     pub(super) fn check_store(
         &mut self,
         store: &Store,
         request: &ReportRequest,
     ) -> Result<u64, Error> {
         let acknowledged = request.acknowledged.min(SEQUENCE_MAX);
-        let known = self
-            .reporter
-            .logs
-            .iter()
-            .find(|it| it.log_id == request.log_id);
-        let known = known.cloned().unwrap_or_default();
-        let last = known.last_sequence.max(known.store_lost_sequence);
-        // A copy of the gateway may have set the last number back.
-        if acknowledged <= last || store.has_sequence(known.number, acknowledged)? {
-            return Ok(known.store_lost_ms);
+        let logs = &self.reporter.logs;
+        let known_log = logs.iter().find(|log| log.log_id == request.log_id);
+        let known_log = known_log.cloned().unwrap_or_default();
+
+        // Records up to this number have arrived, or have been reported as lost. A gateway that was
+        // restored from a copy may have set the number back, so the database is searched too.
+        let last_known = known_log.last_sequence.max(known_log.store_lost_sequence);
+        let is_accounted_for =
+            acknowledged <= last_known || store.has_sequence(known_log.number, acknowledged)?;
+        if is_accounted_for {
+            return Ok(known_log.store_lost_ms);
         }
+
         let mut log = self.take_log(request.log_id);
-        (log.store_lost_ms, log.store_lost_sequence) = (self.now_ms, acknowledged);
+        log.store_lost_ms = self.now_ms;
+        log.store_lost_sequence = acknowledged;
         self.reporter.logs.push(log);
-        let first = (last + 1).to_string();
+
+        let first = (last_known + 1).to_string();
         let last = acknowledged.to_string();
         let message = format!(
             "The collector's store is new or was restored: it lacks records {first} to {last} of \
              {}, which were acknowledged.",
             self.scope.gateway
         );
-        self.push(
-            self.event(EventKind::StoreLost, "", message),
-            ["", &first, &last],
-        );
+        let event = self.event(EventKind::StoreLost, "", message);
+        self.push(event, ["", &first, &last]);
         Ok(self.now_ms)
     }
 
-    /// Whether the record arrives for the first time; it is then the latest of its log.
+    /// Returns `true` if a gateway's record arrives for the first time, and `false` for a
+    /// repetition, which the caller must skip. `bytes` is the record as it was sent.
+    ///
+    /// Both cases are counted. A new record is also remembered as the latest of the gateway's log,
+    /// and causes an event if it does not follow the previous one.
     pub(super) fn is_new(
         &mut self,
         store: &Store,
         record: &Record,
         bytes: &[u8],
     ) -> Result<bool, Error> {
+        // The log is put back at the end of the list, as the most recently used.
         let mut log = self.take_log(record.log_id);
+
+        // The sequence number alone is not enough: a gateway that was restored from a copy uses the
+        // same numbers again for other records.
         let key = RecordKey {
             log: log.number,
             sequence: record.sequence,
             hash: short_hash(digest(&SHA256, bytes).as_ref()).unwrap_or_default(),
         };
-        let is_new = !store.has_record(key)? && self.changes.records.insert(key);
+
+        // `insert` returns `false` if the record is among the changes that wait to be stored.
+        let is_stored = store.has_record(key)?;
+        let is_new = !is_stored && self.changes.records.insert(key);
         if is_new {
             self.check_order(&log, record);
-            (log.last_sequence, log.last_hash) = (key.sequence, key.hash);
+            log.last_sequence = key.sequence;
+            log.last_hash = key.hash;
             self.tally.stored += 1;
         } else {
             self.tally.repeated += 1;
         }
+
         self.reporter.logs.push(log);
         Ok(is_new)
     }

@@ -83,42 +83,63 @@ impl Decisions {
         names
     }
 
-    /// The latest decision for this device and its version, also one that has ended. `None` if it
-    /// was withdrawn, or was made before a vulnerability of the device was known.
+    /// Returns the latest decision of a person, such as "risk accepted" or "not affected", about
+    /// one security finding on one device. `rule` and `subject` identify the finding, and `on`
+    /// describes the device. An acceptance is returned even if it has expired.
+    ///
+    /// `None` means that there is no decision, that the latest one was withdrawn, or that it would
+    /// hide a vulnerability which it does not name. An older decision does not apply instead.
     #[must_use]
     pub fn latest(&self, rule: &str, subject: &str, on: &Occurrence) -> Option<DecisionInForce> {
         let targets = self.latest.get(rule)?.get(subject)?;
+
+        // A decision holds for one software version. Only "the advisory means another product"
+        // holds for a digest of the advisory and the model's names instead.
         let bindings = [
             Binding::Version(normal_version(&on.version)),
             Binding::MatchDigest(on.match_digest.clone()),
         ];
-        let find = |member: Member| {
-            let keys = bindings.iter().map(|it| (member.clone(), it.clone()));
+        // A greater position in `self.all` is a later decision.
+        let latest_position = |member: Member| {
+            let keys = bindings
+                .iter()
+                .map(|binding| (member.clone(), binding.clone()));
             keys.filter_map(|key| targets.get(&key).copied()).max()
         };
-        let own = find(Member::Device(on.device_id.clone()));
-        let own = own.filter(|at| self.all[*at].stored.written_ms >= on.enrolled_ms);
-        let class = find(match &*on.model {
+
+        // A decision from before the enrollment was about another device with the same id.
+        let for_device = latest_position(Member::Device(on.device_id.clone()))
+            .filter(|position| self.all[*position].stored.written_ms >= on.enrolled_ms);
+        let for_class = latest_position(match &*on.model {
             "" => Member::Class(on.fingerprint.clone()),
             model => Member::model(&on.vendor, model),
         });
-        // Whoever answers for the remaining devices of a question does not see this one.
-        let has = |at: Option<usize>, outcome| {
-            at.is_some_and(|at| self.all[at].stored.value.outcome == outcome)
+
+        // The later of the two counts, except that "this device is affected" outlasts "its model is
+        // not affected": the author of the second was shown only the devices still in question.
+        let has_outcome = |position: Option<usize>, outcome| {
+            position.is_some_and(|position| self.all[position].stored.value.outcome == outcome)
         };
-        let is_overruled = has(own, Outcome::Affected) && has(class, Outcome::NotAffected);
-        let latest = if is_overruled { own } else { own.max(class) };
-        let Named { name, stored } = &self.all[latest?];
+        let device_overrules_class = has_outcome(for_device, Outcome::Affected)
+            && has_outcome(for_class, Outcome::NotAffected);
+        let chosen = if device_overrules_class {
+            for_device
+        } else {
+            for_device.max(for_class)
+        };
+
+        let Named { name, stored } = &self.all[chosen?];
         let decision = &stored.value;
-        let mut ids = on.vulnerability_ids.iter();
         let applies = match decision.outcome {
             Outcome::Withdrawn => false,
             // A further vulnerability changes the digest to which "another product" is bound.
             Outcome::Affected | Outcome::AnotherProduct => true,
             Outcome::Accepted | Outcome::NotAffected => {
-                ids.all(|id| decision.vulnerabilities.contains(id))
+                let mut current_ids = on.vulnerability_ids.iter();
+                current_ids.all(|id| decision.vulnerabilities.contains(id))
             }
         };
+
         applies.then(|| DecisionInForce {
             name: name.clone(),
             outcome: decision.outcome.as_str().to_owned(),
@@ -127,7 +148,7 @@ impl Decisions {
             reason: decision.reason.clone(),
             author: stored.author.clone(),
             written_ms: stored.written_ms,
-            is_for_class: latest != own,
+            is_for_class: chosen != for_device,
         })
     }
 }

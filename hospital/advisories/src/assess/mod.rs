@@ -31,7 +31,14 @@ pub(crate) struct Hit {
     pub(crate) entries: Vec<(usize, bool)>,
 }
 
-/// `None` if the advisory is not about the device, unless `explains_absence`.
+/// Decides whether a security advisory affects a device. The verdict is `Affected`, `NotAffected`,
+/// which needs a proof, or `Ask`, which leaves the question to a person.
+///
+/// An entry of an advisory names one product and its versions. `hit` lists the entries whose names
+/// share a word with the device's model, and says how the two vendors are related.
+///
+/// Returns `None` if the advisory was withdrawn or is not about this product. With
+/// `explains_absence`, these two cases return `NotAffected` with the reason instead.
 pub(crate) fn assess(
     advisory: &Arc<Advisory>,
     hit: &Hit,
@@ -44,59 +51,66 @@ pub(crate) fn assess(
     } else {
         hit.relation
     };
-    let compare = |&(at, is_related): &(usize, bool)| {
-        let relation = if relation == Relation::Same && !is_related {
+
+    // An advisory of the device's vendor can also list products of other vendors.
+    let compare = |&(position, has_related_vendor): &(usize, bool)| {
+        let relation = if relation == Relation::Same && !has_related_vendor {
             Relation::Mentioned
         } else {
             relation
         };
-        Compared::new(&content.entries[at], &content.title, device, relation)
+        Compared::new(&content.entries[position], &content.title, device, relation)
     };
     let compared: Vec<Compared<'_>> = hit.entries.iter().filter_map(compare).collect();
-    let absent = |proof| {
-        let nearest = compared
-            .iter()
-            .min_by_key(|entry| entry.fit.rank())
-            .map(|nearest| nearest.entry);
-        explains_absence.then(|| Answer::NotAffected(proof).assessment(advisory, nearest))
+
+    let not_applicable = |proof| {
+        let nearest = compared.iter().min_by_key(|entry| entry.fit.rank());
+        let nearest_entry = nearest.map(|nearest| nearest.entry);
+        explains_absence.then(|| Answer::NotAffected(proof).assessment(advisory, nearest_entry))
     };
     if advisory.withdrawn {
-        return absent(Proof::Withdrawn);
+        return not_applicable(Proof::Withdrawn);
     }
+
+    // Candidates are the entries that may mean this device. If there are none, the title may name
+    // the device, or an entry may cover the vendor's products in general.
     let mut candidates = Candidate::among(&compared);
     if candidates.is_empty() && relation == Relation::Same {
-        // The versions may be those of a component, so they clear nothing.
-        let titled = by_entries(advisory, &Candidate::by_title(content, device), device);
-        if let Some(found) = titled.filter(|found| found.verdict == Verdict::Affected) {
-            return Some(found);
+        // A match by title counts only as `Affected`: the versions may be those of a component.
+        let by_title = by_entries(advisory, &Candidate::by_title(content, device), device);
+        if let Some(affected) = by_title.filter(|found| found.verdict == Verdict::Affected) {
+            return Some(affected);
         }
         candidates = Candidate::by_vendor(content, device);
     }
-    let is_identified = candidates
+
+    let is_surely_named = candidates
         .iter()
         .any(|candidate| candidate.level <= Level::Shortened);
-    let found = by_entries(advisory, &candidates, device);
+    let assessment = by_entries(advisory, &candidates, device);
     let question = |reason| Assessment {
         vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
         ..Answer::Ask(reason).assessment(advisory, None)
     };
-    if found
-        .as_ref()
-        .is_some_and(|found| found.verdict == Verdict::NotAffected)
-        && let Some(reason) = objection(content, &compared, &candidates, device)
-    {
-        return Some(question(reason));
+
+    // A wrong `NotAffected` hides a risk. It is final only if the rest of the advisory raises no
+    // doubt and an entry surely names this model. The other verdicts are always final.
+    if let Some(found) = &assessment {
+        let is_cleared = found.verdict == Verdict::NotAffected;
+        if is_cleared && let Some(reason) = objection(content, &compared, &candidates, device) {
+            return Some(question(reason));
+        }
+        if is_surely_named || !is_cleared {
+            return assessment;
+        }
     }
-    if found
-        .as_ref()
-        .is_some_and(|found| is_identified || found.verdict != Verdict::NotAffected)
-    {
-        return found;
-    }
+
+    // Before the device is dismissed, search the advisory for a similar name; `Err` means that one
+    // was found. Even without one, the model may be an order number of a listed product.
     match resemblance::search(content, device, relation, &compared) {
         Ok(searched) => as_unnamed(advisory, device, relation, &compared)
-            .or(found)
-            .or_else(|| absent(Proof::Unrelated(searched))),
+            .or(assessment)
+            .or_else(|| not_applicable(Proof::Unrelated(searched))),
         Err(resemblance) => Some(question(resemblance.to_string())),
     }
 }
@@ -138,7 +152,12 @@ fn as_unnamed(
     Some(found)
 }
 
-/// Why the rest of the advisory does not let the candidates clear the device.
+/// Returns a reason to doubt the verdict "not affected", which `candidates`, the advisory's product
+/// entries that match the device, have given. A person must then decide. `None` means that the rest
+/// of the advisory raises no doubt.
+///
+/// For example, an advisory lists versions 3.0 to 3.4, and its text adds that older versions were
+/// not tested. A device with 2.1 is outside the range, but is not known to be safe.
 fn objection(
     content: &Content,
     compared: &[Compared<'_>],
@@ -148,13 +167,18 @@ fn objection(
     if let Some(text) = resemblance::among_other_versions(content, compared) {
         return Some(format!("another entry names it too: {text}"));
     }
-    let is_beyond_all = |order: Ordering| {
-        let is_beyond = |candidate: &Candidate<'_>| candidate.is_beyond(device, order);
-        let mut named = candidates
+
+    // The device's version must be older (`Less`) or later (`Greater`) than the versions of at
+    // least one candidate, and of every candidate that surely names its model.
+    let is_beyond_all = |side: Ordering| {
+        let is_beyond = |candidate: &Candidate<'_>| candidate.is_beyond(device, side);
+        let mut sure_matches = candidates
             .iter()
             .filter(|candidate| candidate.level <= Level::Shortened);
-        candidates.iter().any(is_beyond) && named.all(is_beyond)
+        candidates.iter().any(is_beyond) && sure_matches.all(is_beyond)
     };
+
+    // Reservations are the advisory's sentences about versions that it does not list.
     let reservations = &content.reservations;
     if let Some(sentence) = &reservations.older_versions
         && is_beyond_all(Ordering::Less)
@@ -163,9 +187,14 @@ fn objection(
             "its version is older than those named, but: {sentence}"
         ));
     }
-    let sentence = reservations.later_versions.as_ref()?;
-    is_beyond_all(Ordering::Greater)
-        .then(|| format!("its version is later than those named, but: {sentence}"))
+    if let Some(sentence) = &reservations.later_versions
+        && is_beyond_all(Ordering::Greater)
+    {
+        return Some(format!(
+            "its version is later than those named, but: {sentence}"
+        ));
+    }
+    None
 }
 
 /// `None` without candidates.
@@ -246,35 +275,53 @@ fn severity(verdict: Verdict) -> u8 {
     }
 }
 
+/// Decides for each vulnerability of an advisory whether it affects one device.
+///
+/// `outcomes` has the advisory's product entries that match the device, each with its result for
+/// the device's version. Of the outcomes about one vulnerability, that with the greatest `strength`
+/// decides, and of equals the first. The result is in the order of `advisory.vulnerabilities`, with
+/// `None` for a vulnerability that no outcome is about.
 fn decide_each(advisory: &Advisory, outcomes: &[(&Entry, Outcome<'_>)]) -> Vec<Option<Decision>> {
     let listed = &advisory.vulnerabilities;
+
+    // For each vulnerability: the position of its strongest outcome, and whether any entry
+    // explicitly calls the device not affected or fixed.
     let mut strongest: Vec<Option<usize>> = vec![None; listed.len()];
     let mut is_cleared = vec![false; listed.len()];
-    for (by, (entry, outcome)) in outcomes.iter().enumerate() {
-        let is_named = |at: &usize| outcome.only.contains(&listed[*at].id);
-        let is_narrowed = entry.vulnerabilities.iter().any(is_named);
-        for at in entry
-            .vulnerabilities
-            .iter()
-            .filter(|at| !is_narrowed || is_named(at))
-        {
-            is_cleared[*at] |= outcome.strength == Strength::Cleared;
-            if strongest[*at].is_none_or(|other| outcomes[other].1.strength < outcome.strength) {
-                strongest[*at] = Some(by);
+    for (position, (entry, outcome)) in outcomes.iter().enumerate() {
+        // After a partial fix, `only` names the vulnerabilities that remain. If it names none of
+        // this entry's, the outcome is about all of the entry's.
+        let remains = |vulnerability: &usize| outcome.only.contains(&listed[*vulnerability].id);
+        let is_narrowed = entry.vulnerabilities.iter().any(remains);
+
+        for &vulnerability in &entry.vulnerabilities {
+            if is_narrowed && !remains(&vulnerability) {
+                continue;
+            }
+            is_cleared[vulnerability] |= outcome.strength == Strength::Cleared;
+
+            let strength_so_far = strongest[vulnerability].map(|other| outcomes[other].1.strength);
+            if strength_so_far.is_none_or(|strength| strength < outcome.strength) {
+                strongest[vulnerability] = Some(position);
             }
         }
     }
-    let decide = |(by, is_cleared): (Option<usize>, bool)| {
-        let strength = outcomes[by?].1.strength;
-        let is_contradicted = is_cleared && strength == Strength::Covered;
+
+    let decide = |(position, is_cleared): (Option<usize>, bool)| {
+        let position = position?;
+        let (_, outcome) = &outcomes[position];
+
+        // If one entry says "not affected" and another "affected" (`Covered`), a person must
+        // decide.
+        let is_contradicted = is_cleared && outcome.strength == Strength::Covered;
         let verdict = if is_contradicted {
             Verdict::Ask
         } else {
-            outcomes[by?].1.answer.verdict()
+            outcome.answer.verdict()
         };
         Some(Decision {
             verdict,
-            by: by?,
+            by: position,
             is_contradicted,
         })
     };

@@ -74,34 +74,47 @@ impl<'a> Outcome<'a> {
     }
 }
 
-/// The outcome by version, status and conditions.
+/// Decides whether one product entry of a security advisory affects a device whose model it names.
+/// The outcome is "affected", "not affected", or a question for a person.
+///
+/// Besides versions, an entry can have conditions, such as "only on Windows 7". A device that is
+/// known not to meet one is not affected, whatever its version.
 pub(super) fn of_entry<'a>(entry: &'a Entry, device: &'a Device) -> Outcome<'a> {
     let name = &entry.subject.name;
+
+    // `holds` is `None` if the inventory does not say whether the device meets the condition.
     let conditions = entry.subject.conditions.iter();
-    let mut checked = conditions.map(|it| (it, it.holds(&device.circumstances)));
-    if let Some((failed, _)) = checked.clone().find(|(_, holds)| *holds == Some(false)) {
-        return Outcome::cleared(Proof::Unmet(entry, failed));
+    let mut checked =
+        conditions.map(|condition| (condition, condition.holds(&device.circumstances)));
+    if let Some((unmet, _)) = checked.clone().find(|(_, holds)| *holds == Some(false)) {
+        return Outcome::cleared(Proof::Unmet(entry, unmet));
     }
-    let unknown = checked.find(|(_, holds)| holds.is_none()).map(|(it, _)| it);
-    let outcome = match entry.status {
+    let unknown_condition = checked.find(|(_, holds)| holds.is_none());
+    let meets_all_conditions = unknown_condition.is_none();
+
+    let by_version = match entry.status {
         Status::Affected | Status::UnderInvestigation => of_versions(entry, device),
-        Status::NotAffected | Status::Fixed => return clearing(entry, device, unknown.is_none()),
+        Status::NotAffected | Status::Fixed => {
+            return clearing(entry, device, meets_all_conditions);
+        }
     };
-    let reason = match unknown {
-        _ if !outcome.strength.is_inside() => return outcome,
-        _ if entry.status == Status::UnderInvestigation => {
-            format!("the advisory lists {name}, but not yet whether it is affected")
-        }
-        Some(condition) => {
-            format!("{name} is affected only {condition}; the inventory does not say")
-        }
-        None if device.version.has_unread_patch() => {
-            format!("{name} is named, but {}", yours(device))
-        }
-        None => return outcome,
+    if !by_version.strength.is_inside() {
+        return by_version;
+    }
+
+    // The device's version is among those of the entry. Three things still make that a question.
+    let reason = if entry.status == Status::UnderInvestigation {
+        format!("the advisory lists {name}, but not yet whether it is affected")
+    } else if let Some((condition, _)) = unknown_condition {
+        format!("{name} is affected only {condition}; the inventory does not say")
+    } else if device.version.has_unread_patch() {
+        // The device's version mentions a patch that could not be parsed, and that may be the fix.
+        format!("{name} is named, but {}", yours(device))
+    } else {
+        return by_version;
     };
     Outcome {
-        only: outcome.only,
+        only: by_version.only,
         ..Outcome::new(Strength::Possible, reason)
     }
 }
@@ -400,29 +413,42 @@ fn outside<'a>(range: &'a Range, version: &'a Version) -> Outcome<'a> {
     Outcome::cleared(Proof::Outside { range, version })
 }
 
-/// A remediation may state that a version after the range has some vulnerabilities still.
+/// Judges a device's version that is past an advisory's affected range, if the advisory admits that
+/// its fix is partial. `position` says where `version` lies relative to that range.
+///
+/// For example, versions before 2.0 are affected, and the remediation says that 2.1 still has one
+/// of the vulnerabilities. Then 2.0 and 2.1 are affected by that one, and 2.2 is a question for a
+/// person, unless the advisory names 2.2 as a fix.
+///
+/// `None` does not mean "not affected": this rule does not apply, and the ordinary rules decide.
 fn still_vulnerable<'a>(
     entry: &'a Entry,
     position: Position,
     version: &Version,
 ) -> Option<Outcome<'a>> {
-    let (last, only) = entry.fixes.remaining.as_ref()?;
-    let is_after = matches!(
+    let (partial_fix, remaining_ids) = entry.fixes.remaining.as_ref()?;
+
+    // `a.reaches(b)` means that version `a` is `b` or later.
+    let may_be_past_range = matches!(
         position,
         Position::Above | Position::AfterList | Position::Unclear
     );
-    let is_fixed = |fix: &Version| version.reaches(fix) && !last.reaches(fix);
-    if !is_after || entry.fixes.fixed.iter().any(is_fixed) {
+    let has_later_fix = |fix: &Version| version.reaches(fix) && !partial_fix.reaches(fix);
+    if !may_be_past_range || entry.fixes.fixed.iter().any(has_later_fix) {
         return None;
     }
-    let (strength, rest) = if version.compare(last)?.is_le() {
+
+    // `Covered` gives the verdict "affected", and `Open` a question.
+    let is_known_vulnerable = version.compare(partial_fix)?.is_le();
+    let (strength, suffix) = if is_known_vulnerable {
         (Strength::Covered, "")
     } else {
         (Strength::Open, ", and names no later fix")
     };
-    let reason = format!("the remediation says that {last} does not fix everything{rest}");
+
+    let reason = format!("the remediation says that {partial_fix} does not fix everything{suffix}");
     Some(Outcome {
-        only,
+        only: remaining_ids,
         ..Outcome::new(strength, reason)
     })
 }

@@ -187,41 +187,53 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Resolves the undetected devices on which it has ended, and expires those resolved long ago.
+    /// Handles the devices on which the stored security finding `entry` was detected earlier, but
+    /// which are missing from the current `detections`. The changes are added to `self.update`.
+    ///
+    /// Not being detected is not enough, since a device may only be switched off. The finding is
+    /// resolved on a device only with evidence that the problem has ended. Records that were
+    /// resolved longer ago than the retention period are deleted.
     fn resolve_others(&mut self, entry: &Entry, detections: &Detections<'_>) {
-        let number = entry.finding.number;
+        let finding = &entry.finding;
         let now_ms = self.input.now_ms;
-        for (id, former) in &entry.occurrences {
-            if detections.contains_key(&**id) {
+
+        for (device_id, former) in &entry.occurrences {
+            let is_still_detected = detections.contains_key(&**device_id);
+            if is_still_detected {
                 continue;
             }
+
             if !former.is(FindingState::Resolved) {
-                match self.has_ended(&entry.finding, former) {
+                match self.has_ended(finding, former) {
                     Status::Good(evidence) => {
-                        let step = (ChangeKind::Resolved, evidence.seen().to_owned());
+                        let history_line = (ChangeKind::Resolved, evidence.seen().to_owned());
                         let mut resolved = resolve(former, now_ms);
-                        // The work order of an installation may arrive with the new version.
-                        let subject = entry.finding.decision_subject();
-                        let recorded = self.patches.status(subject, former).cloned();
+
+                        // A technician may have recorded the patch together with the new version.
+                        let recorded = self
+                            .patches
+                            .status(finding.decision_subject(), former)
+                            .cloned();
                         resolved.patch = resolved.patch.map(|patch| recorded.unwrap_or(patch));
-                        self.push(number, resolved, vec![step]);
+                        self.push(finding.number, resolved, vec![history_line]);
                     }
                     Status::Unknown { missing } | Status::Bad { cause: missing, .. } => {
-                        self.leave_unresolved(&entry.finding, former, missing);
+                        self.leave_unresolved(finding, former, missing);
                     }
                 }
             } else if self.clock.has_passed(former.changed_ms, self.retention_ms) {
-                self.update.expired.push((number, id.clone()));
+                self.update
+                    .expired
+                    .push((finding.number, device_id.clone()));
             } else if let Some(patch) = &former.patch
-                && let Some(recorded) = self
-                    .patches
-                    .status(entry.finding.decision_subject(), former)
+                && let Some(recorded) = self.patches.status(finding.decision_subject(), former)
                 && recorded.work_order != patch.work_order
             {
-                // The work order is written after the version that has resolved it.
+                // The patch's work order (its maintenance ticket) was recorded after the
+                // resolution. It is added without a line in the history.
                 let mut resolved = former.clone();
                 resolved.patch = Some(recorded.clone());
-                self.push(number, resolved, Vec::new());
+                self.push(finding.number, resolved, Vec::new());
             }
         }
     }
@@ -261,14 +273,24 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Good with the sentence for the history, if something shows that it has ended.
+    /// Decides whether a security finding that is no longer detected has really ended. `former` is
+    /// its stored record for one device or host.
+    ///
+    /// A good status, as `Status::observed_now` makes it, resolves the finding there, and has the
+    /// sentence for its history. Any other status leaves it unresolved, and names the missing
+    /// evidence.
     fn has_ended(&self, finding: &Finding, former: &Occurrence) -> Status {
-        if Rule::of(finding) == Some(Rule::RefusedIdentity) {
+        let rule = Rule::of(finding);
+
+        // The KMS nodes report calls with refused certificates. That they report none is evidence
+        // only while they answer.
+        if rule == Some(Rule::RefusedIdentity) {
             if !self.input.is_refused_current {
                 return Status::unknown("the nodes do not answer");
             }
             return Status::observed_now("No node has reported a call for a week.");
         }
+
         let case = resolution::Case {
             input: self.input,
             rows: &self.rows,
@@ -276,22 +298,30 @@ impl Evaluation<'_> {
             subject: &finding.subject,
             former,
         };
-        if Rule::of(finding) == Some(Rule::DiskSpace) {
+        if rule == Some(Rule::DiskSpace) {
             return resolution::of_disks(&case);
         }
-        if former.device_id.starts_with('?') {
-            if Rule::of(finding) == Some(Rule::WrongSegment) {
+
+        // Such a host was seen on the network, but is no enrolled device.
+        let is_unknown_host = former.device_id.starts_with('?');
+        if is_unknown_host {
+            if rule == Some(Rule::WrongSegment) {
                 return resolution::of_host_in_segment(&case);
             }
-            if Rule::of(finding) == Some(Rule::Indicator) {
+            if rule == Some(Rule::Indicator) {
                 return resolution::of_indicator(&case);
             }
             return resolution::of_unknown_host(&case);
         }
-        let row = self.rows.get(&*former.device_id);
-        let Some(row) = row.filter(|row| row.is_in_service()) else {
+
+        let inventory_row = self.rows.get(&*former.device_id);
+        let Some(row) = inventory_row.filter(|row| row.is_in_service()) else {
             return Status::observed_now("It is no longer in service.");
         };
+
+        // A finding from an advisory ends when the advisory no longer matches the device, unless
+        // the cause is lost information. Other findings need the evidence that their rule demands.
+        let was_enrolled_again = row.enrolled_ms != former.enrolled_ms;
         match &finding.advisory {
             Some(advisory) if self.is_unread(finding, advisory, former, row) => {
                 Status::unknown("its advisory was not read whole; see `ward advisory feeds`")
@@ -302,14 +332,18 @@ impl Evaluation<'_> {
             Some(advisory) => {
                 Status::observed_now(self.why_resolved(finding, advisory, former, row))
             }
-            None if row.enrolled_ms != former.enrolled_ms => {
+            None if was_enrolled_again => {
                 Status::observed_now("Its id is now that of another device.")
             }
-            None => resolution::of_device(Rule::of(finding), &case, row),
+            None => resolution::of_device(rule, &case, row),
         }
     }
 
-    /// Whether it is no longer detected only because its advisory was not read whole.
+    /// Returns `true` if a finding may have disappeared from a device only because the file of its
+    /// security advisory is now unreadable or incomplete. The finding must then stay unresolved.
+    ///
+    /// `stored` is the advisory as the finding remembers it, `former` the finding's last record for
+    /// the device, and `row` the device as the inventory has it now.
     fn is_unread(
         &self,
         finding: &Finding,
@@ -318,21 +352,31 @@ impl Evaluation<'_> {
         row: &Row,
     ) -> bool {
         let catalog = self.input.catalog;
-        let occurrence = product::occurrence(row);
-        if (&former.vendor, &former.model) != (&occurrence.vendor, &occurrence.model) {
+
+        // A changed vendor or model explains by itself why the advisory no longer matches.
+        let current = product::occurrence(row);
+        let is_same_product = former.vendor == current.vendor && former.model == current.model;
+        if !is_same_product {
             return false;
         }
+
+        // An advisory that the catalog lacks was either removed or could not be read.
         let Some(advisory) = identities::find(catalog, stored) else {
             return self.input.identities.is_unreadable(stored);
         };
-        let products = product::products(row).into_iter();
-        let mut assessments = products.flat_map(|product| catalog.assess(&product));
-        advisory.is_partial
-            && !advisory.withdrawn
-            && !assessments.any(|found| {
-                found.advisory.is_same(advisory)
-                    && (finding.rule == QUESTION || found.verdict != Verdict::Ask)
-            })
+        if !advisory.is_partial || advisory.withdrawn {
+            return false;
+        }
+
+        // The readable part may still have a verdict on this device. The uncertain verdict `Ask` is
+        // enough only if the finding was itself just a question.
+        let was_question = finding.rule == QUESTION;
+        let has_verdict = product::products(row)
+            .into_iter()
+            .flat_map(|product| catalog.assess(&product))
+            .filter(|assessment| assessment.advisory.is_same(advisory))
+            .any(|assessment| was_question || assessment.verdict != Verdict::Ask);
+        !has_verdict
     }
 
     /// Whether it is no longer detected only because its model has no name any more.

@@ -19,57 +19,75 @@ pub(super) struct Detected {
     pub(super) answer: Option<DecisionInForce>,
 }
 
-/// The occurrence after this detection, and the steps from the former one.
+/// Computes the new record (the "occurrence") of a security finding that is present on one device,
+/// and the lines to add to its history. `former` is the stored record, or `None` at the first
+/// detection.
+///
+/// The new state follows from people's decisions: accepted, not affected, or else open. This
+/// function never resolves a finding.
 pub(super) fn advance(
     former: Option<&Occurrence>,
     detected: Detected,
     now_ms: u64,
 ) -> (Occurrence, Vec<Step>) {
-    let has_ended = |it: &DecisionInForce| Outcome::Accepted.is_of(it) && it.until_ms <= now_ms;
-    let ended = detected.decision.clone().filter(has_ended);
+    // A risk is accepted only until a date. Without a valid decision, a person's answer to "does
+    // this advisory affect the device?" is used, if there is one.
+    let has_expired = |decision: &DecisionInForce| {
+        Outcome::Accepted.is_of(decision) && decision.until_ms <= now_ms
+    };
+    let expired_acceptance = detected.decision.clone().filter(has_expired);
+    let valid_decision = detected.decision.filter(|decision| !has_expired(decision));
+
     let mut occurrence = detected.occurrence;
-    occurrence.decision = detected
-        .decision
-        .filter(|it| !has_ended(it))
-        .or(detected.answer);
+    occurrence.decision = valid_decision.or(detected.answer);
     occurrence.state = state_of(occurrence.decision.as_ref()).to_string();
     occurrence.reminded_days = reminder_days(&occurrence, now_ms);
-    let continued = former.filter(|it| !it.is(FindingState::Resolved));
-    let Some(continued) = continued.filter(|it| it.enrolled_ms == occurrence.enrolled_ms) else {
-        let resolved_ms = former.map_or(1, |it| it.changed_ms);
-        if !(resolved_ms..now_ms).contains(&occurrence.since_ms) {
+
+    // The finding begins again if it was resolved, or if another device was enrolled under this id.
+    let continued = former
+        .filter(|former| !former.is(FindingState::Resolved))
+        .filter(|former| former.enrolled_ms == occurrence.enrolled_ms);
+    let Some(continued) = continued else {
+        // The detection's start time counts only if it is known (not 0), is in the past, and does
+        // not precede the last change of the former record.
+        let earliest_start_ms = former.map_or(1, |former| former.changed_ms);
+        if !(earliest_start_ms..now_ms).contains(&occurrence.since_ms) {
             occurrence.since_ms = now_ms;
         }
         occurrence.changed_ms = now_ms;
-        let first = match former {
-            None => (ChangeKind::Opened, format!("Found: {}.", occurrence.why)),
-            Some(_) => (
-                ChangeKind::Reopened,
-                format!("Found again: {}.", occurrence.why),
-            ),
+
+        let why = &occurrence.why;
+        let opening = match former {
+            None => (ChangeKind::Opened, format!("Found: {why}.")),
+            Some(_) => (ChangeKind::Reopened, format!("Found again: {why}.")),
         };
-        let steps = [first].into_iter().chain(decided(&occurrence)).collect();
-        return (occurrence, steps);
+        let history = [opening].into_iter().chain(decided(&occurrence)).collect();
+        return (occurrence, history);
     };
+
     occurrence.since_ms = continued.since_ms;
     occurrence.changed_ms = if continued.state == occurrence.state {
         continued.changed_ms
     } else {
         now_ms
     };
-    let step = if occurrence.is(FindingState::Open) {
-        (!continued.is(FindingState::Open)).then(|| reopened(continued, &occurrence, ended))
+
+    // At most one line is about decisions: one has ended, one is new, or one expires soon.
+    let decision_line = if occurrence.is(FindingState::Open) {
+        let was_decided = !continued.is(FindingState::Open);
+        was_decided.then(|| reopened(continued, &occurrence, expired_acceptance))
     } else if continued.decision != occurrence.decision {
         decided(&occurrence)
     } else {
         reminder(continued, &occurrence)
     };
-    let steps = step
+
+    let history = decision_line
         .into_iter()
         .chain(patch_changed(continued, &occurrence))
         .chain(evidence_changed(continued, &occurrence))
         .collect();
-    (occurrence, steps)
+    (occurrence, history)
 }
 
 /// The occurrence after evidence has shown that it has ended.

@@ -33,39 +33,50 @@ pub(super) fn weak_tls(case: &Case<'_>, row: &Row) -> Status {
     })
 }
 
+/// Decides whether the finding "this device sends a password in clear text" has ended for the
+/// device `row`. A good status resolves the finding; any other leaves it unresolved.
+///
+/// The finding ends if the device's latest connection with the service was encrypted, or if the
+/// gateway has watched three days of traffic without such a password. `by_conversation` applies
+/// each test to that connection, and also accepts a device that has long worked without the
+/// service. A device that is merely silent proves nothing.
 pub(super) fn clear_password(case: &Case<'_>, row: &Row) -> Status {
-    let encrypted = by_conversation(case, row, "had TLS on both sides", |peer, latest| {
+    // Both sides need TLS: from the device to its gateway, and from the last gateway to the server.
+    // If the device's own TLS is passed through to the server, it covers both.
+    let by_encryption = by_conversation(case, row, "had TLS on both sides", |peer, latest| {
         let is_end_to_end = peer.protocol == "tls";
-        latest.device_tls.starts_with("TLS")
-            && (is_end_to_end || latest.server_tls.starts_with("TLS"))
+        let device_has_tls = latest.device_tls.starts_with("TLS");
+        device_has_tls && (is_end_to_end || latest.server_tls.starts_with("TLS"))
     });
-    if encrypted.is_good() {
-        return encrypted;
+    if by_encryption.is_good() {
+        return by_encryption;
     }
+
+    // The finding's subject ends with the login mechanism, whose name begins with that of its
+    // protocol. FTP is the exception: gateways notice it on plain TCP routes.
     let mechanism = case.subject.rsplit('/').next().unwrap_or_default();
-    by_conversation(
-        case,
-        row,
-        "ended three days of traffic without it",
-        |peer, latest| {
-            // On a route of another protocol, the gateway would not notice it.
-            let protocol = if mechanism == Mechanism::Ftp.as_str() {
-                "tcp"
-            } else {
-                mechanism
-            };
-            let watched_ms = peer.last_seen_ms.saturating_sub(peer.first_seen_ms);
-            protocol.starts_with(&peer.protocol)
-                && watched_ms >= FACT_IN_USE_MS + PASSWORD_UNUSED_MS
-                && latest
-                    .passwords
-                    .iter()
-                    .all(|used| used.mechanism != mechanism)
-        },
-    )
+    let is_ftp = mechanism == Mechanism::Ftp.as_str();
+    let protocol = if is_ftp { "tcp" } else { mechanism };
+
+    let description = "ended three days of traffic without it";
+    by_conversation(case, row, description, |peer, latest| {
+        // On a route that is set to another protocol, the gateway would not notice the password.
+        let would_notice_password = protocol.starts_with(&peer.protocol);
+        let watched_ms = peer.last_seen_ms.saturating_sub(peer.first_seen_ms);
+        let is_watched_long_enough = watched_ms >= FACT_IN_USE_MS + PASSWORD_UNUSED_MS;
+        let mut passwords = latest.passwords.iter();
+
+        would_notice_password
+            && is_watched_long_enough
+            && passwords.all(|used| used.mechanism != mechanism)
+    })
 }
 
-/// Good if the latest conversation with the service is in order, or the device works without it.
+/// Decides whether a finding about the traffic between the device `row` and one service has ended.
+/// A good status resolves the finding; without evidence the status is unknown.
+///
+/// `is_in_order` returns `true` if the latest traffic is free of the problem. `predicate` completes
+/// the sentence for the finding's history in that case, such as "used TLS 1.2 or 1.3".
 fn by_conversation(
     case: &Case<'_>,
     row: &Row,
@@ -73,17 +84,24 @@ fn by_conversation(
     is_in_order: impl Fn(&Peer, &Conversation) -> bool,
 ) -> Status {
     let service = case.subject.split('/').next().unwrap_or_default();
+
+    // Only connections in the finding's direction count. "Reverse" ones are opened by the server.
     let was_reverse = case.evidence().and_then(|evidence| evidence.is_reverse);
-    let peers = row
+    let latest_peer = row
         .peers
         .iter()
-        .filter(|peer| peer.name == service && Some(is_reverse(peer)) == was_reverse);
+        .filter(|peer| peer.name == service && Some(is_reverse(peer)) == was_reverse)
+        .max_by_key(|peer| peer.last_seen_ms);
 
-    let reason = peers.max_by_key(|peer| peer.last_seen_ms).and_then(|peer| {
+    let resolution = latest_peer.and_then(|peer| {
+        // Old traffic shows nothing about today. The finding then ends only if the device has no
+        // route to the service any more, and has worked without the service for 30 days.
         if !is_recent(case.input, peer.last_seen_ms) {
             return works_without(row, peer);
         }
-        is_in_order(peer, peer.conversation.as_ref()?).then(|| {
+
+        let traffic = peer.conversation.as_ref()?;
+        is_in_order(peer, traffic).then(|| {
             format!(
                 "Its connection {} on {} {predicate}.",
                 direction(peer),
@@ -91,10 +109,9 @@ fn by_conversation(
             )
         })
     });
-    ended(
-        reason,
-        format!("no later connection with {service} shows a change"),
-    )
+
+    let missing_evidence = format!("no later connection with {service} shows a change");
+    ended(resolution, missing_evidence)
 }
 
 fn works_without(row: &Row, peer: &Peer) -> Option<String> {
