@@ -21,6 +21,8 @@ tests:
       - {series: 'ward_cluster_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_gateway_healthy{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_gateway_hosts{instance="good"}', values: 1+0x120}
+      - {series: 'ward_gateway_hosts{instance="bad"}', values: 2+0x120}
       - {series: 'ward_seals_healthy{instance="good"}', values: 1+0x120}
       - {series: 'ward_seals_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_generation_healthy{instance="good"}', values: 1+0x120}
@@ -180,6 +182,7 @@ tests:
           - {labels: '{alertname="WardClusterToleratesNoFailure",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayUnhealthy",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardGatewayCloned",instance="bad"}', value: 1}
           - {labels: '{alertname="WardSealDoesNotOpen",instance="bad"}', value: 1}
           - {labels: '{alertname="WardFormerClusterRuns",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditUnavailable",instance="bad"}', value: 1}

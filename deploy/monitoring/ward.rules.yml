@@ -55,6 +55,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The gateway {{ $labels.gateway }} is off, cut off or has a fault; see `ward cluster status`."
+      - alert: WardGatewayCloned
+        expr: ward_gateway_hosts > 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Several hosts have run as {{ $labels.gateway }}; see `ward cluster status`."
       - alert: WardSealDoesNotOpen
         expr: ward_seals_healthy == 0
         for: 5m

@@ -465,7 +465,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 136);
+        assert_eq!(paths.len(), 137);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -18,6 +18,7 @@ mod backup_guard;
 mod backups;
 mod batch;
 mod bindings;
+mod clones;
 mod containment;
 mod containment_waits;
 mod destruction;

@@ -528,13 +528,7 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
             }
             .encode_to_vec()
         }
-        ("AcknowledgeContainment", _) => v1::AcknowledgeContainmentRequest {
-            device_id: known,
-            epoch: 7,
-            generation: 1,
-            run_id: 1,
-        }
-        .encode_to_vec(),
+        ("AcknowledgeContainment", _) => acknowledgement(known),
         ("ReportRun", _) => run_report(),
         ("ReportArchive", _) => {
             let report = v1::ArchiveReport {
@@ -595,6 +589,16 @@ fn certificate(device: &str) -> Vec<u8> {
 
 fn unknown(row: &Row) -> ! {
     panic!("{} is new: say how it is asked", row.path)
+}
+
+fn acknowledgement(device_id: String) -> Vec<u8> {
+    v1::AcknowledgeContainmentRequest {
+        device_id,
+        epoch: 7,
+        generation: 1,
+        run_id: 1,
+    }
+    .encode_to_vec()
 }
 
 fn run_report() -> Vec<u8> {
