@@ -209,6 +209,13 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ReportRunRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/ReportRun";
+type Response = crate::v1::ReportRunResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::v1::ReportArchiveRequest {
 const PATH: &'static str = "/ward.v1.RewrapService/ReportArchive";
 type Response = crate::v1::ReportArchiveResponse;

@@ -3550,6 +3550,7 @@ pub mod gateway_admin_service_client {
         }
         /// States that the former host of a revoked or replaced gateway is off, so that orders wait for it
         /// no longer. Policies decide it as RevokeGateway. CONFLICT if the id has only its present host.
+        /// While several hosts share the gateway's identity, it states instead that all but one are off.
         pub async fn confirm_gateway_off(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfirmGatewayOffRequest>,
@@ -3607,6 +3608,7 @@ pub mod gateway_admin_service_server {
         >;
         /// States that the former host of a revoked or replaced gateway is off, so that orders wait for it
         /// no longer. Policies decide it as RevokeGateway. CONFLICT if the id has only its present host.
+        /// While several hosts share the gateway's identity, it states instead that all but one are off.
         async fn confirm_gateway_off(
             &self,
             request: tonic::Request<super::ConfirmGatewayOffRequest>,

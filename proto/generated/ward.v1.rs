@@ -4408,7 +4408,7 @@ pub struct GetClusterStatusRequest {
     /// no other member, and lists them as unreachable. Older nodes answer with the whole status.
     #[prost(bool, tag = "1")]
     pub addresses_only: bool,
-    /// Also requests `security`.
+    /// Also requests `security` and `route_counts`.
     #[prost(bool, tag = "2")]
     pub with_security: bool,
 }
@@ -4486,6 +4486,20 @@ pub struct NodeStatus {
     /// The disks that it writes to; empty for nodes of older versions.
     #[prost(message, repeated, tag = "25")]
     pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
+    /// What it runs; absent when unreachable, and from nodes before 0.4.0.
+    #[prost(message, optional, tag = "30")]
+    pub program: ::core::option::Option<Program>,
+}
+/// The program that a process runs.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Program {
+    /// The release, such as `0.4.0`; empty if the process does not report it.
+    #[prost(string, tag = "1")]
+    pub version: ::prost::alloc::string::String,
+    /// Whether its file was replaced or removed since the process started; absent if that is unknown.
+    #[prost(bool, optional, tag = "2")]
+    pub replaced: ::core::option::Option<bool>,
 }
 /// The file system of a folder that a process writes to.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4612,6 +4626,15 @@ pub struct GatewayCondition {
     /// The disks that it writes to; empty for gateways of older versions.
     #[prost(message, repeated, tag = "10")]
     pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
+    /// How the ledger of its archive compares with the cluster's anchor.
+    #[prost(enumeration = "LedgerState", tag = "20")]
+    pub ledger: i32,
+    /// What it runs; absent from gateways before 0.4.0.
+    #[prost(message, optional, tag = "30")]
+    pub program: ::core::option::Option<Program>,
+    /// What the process runs that keeps its host's firewall rules loaded; absent if none is seen.
+    #[prost(message, optional, tag = "31")]
+    pub rules_program: ::core::option::Option<Program>,
 }
 /// An address that moves between the hosts of an edge group.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4720,6 +4743,23 @@ pub struct GetClusterStatusResponse {
     /// nodes, which means 1.
     #[prost(uint32, tag = "19")]
     pub archive_format: u32,
+    /// Only for `with_security`, and for operators and nodes; absent from nodes before 0.4.0.
+    #[prost(message, optional, tag = "20")]
+    pub route_counts: ::core::option::Option<RouteCounts>,
+}
+/// The routes, reverse routes and services of the cluster, by their state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RouteCounts {
+    /// Every gateway concerned runs, and has applied them.
+    #[prost(uint64, tag = "1")]
+    pub in_force: u64,
+    /// A gateway has not confirmed them.
+    #[prost(uint64, tag = "2")]
+    pub pending: u64,
+    /// A gateway cannot apply them.
+    #[prost(uint64, tag = "3")]
+    pub failed: u64,
 }
 /// Shows a client whether the node that it waits for is slow, or stopped or cut off.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4742,6 +4782,9 @@ pub struct SecurityReview {
     /// The administrators who are not revoked. Only for callers who may list identities.
     #[prost(message, repeated, tag = "2")]
     pub administrators: ::prost::alloc::vec::Vec<Administrator>,
+    /// The ids of the warnings whose risk a site with one administrator has accepted.
+    #[prost(string, repeated, tag = "3")]
+    pub accepted_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// One weakness of an installation.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -5038,6 +5081,47 @@ impl AssessmentState {
             "ASSESSMENT_STATE_UNSPECIFIED" => Some(Self::Unspecified),
             "ASSESSMENT_STATE_GOOD" => Some(Self::Good),
             "ASSESSMENT_STATE_BAD" => Some(Self::Bad),
+            _ => None,
+        }
+    }
+}
+/// The result of a gateway's last comparison of its ledger with the cluster's anchor.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum LedgerState {
+    /// From a gateway, or through a node, before 0.4.0.
+    Unspecified = 0,
+    /// The gateway has no archive.
+    NoArchive = 1,
+    /// No comparison has succeeded recently.
+    Unconfirmed = 2,
+    /// The cluster has all its entries.
+    Anchored = 3,
+    /// It does not begin with the entries that the cluster has.
+    Diverged = 4,
+}
+impl LedgerState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "LEDGER_STATE_UNSPECIFIED",
+            Self::NoArchive => "LEDGER_STATE_NO_ARCHIVE",
+            Self::Unconfirmed => "LEDGER_STATE_UNCONFIRMED",
+            Self::Anchored => "LEDGER_STATE_ANCHORED",
+            Self::Diverged => "LEDGER_STATE_DIVERGED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "LEDGER_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "LEDGER_STATE_NO_ARCHIVE" => Some(Self::NoArchive),
+            "LEDGER_STATE_UNCONFIRMED" => Some(Self::Unconfirmed),
+            "LEDGER_STATE_ANCHORED" => Some(Self::Anchored),
+            "LEDGER_STATE_DIVERGED" => Some(Self::Diverged),
             _ => None,
         }
     }
@@ -6017,6 +6101,43 @@ pub struct RenewLeaseResponse {
     /// The gateway's edge group; empty for none.
     #[prost(string, tag = "3")]
     pub group: ::prost::alloc::string::String,
+    /// The gateway's runs; absent while the cluster cannot record any.
+    #[prost(message, optional, tag = "4")]
+    pub runs: ::core::option::Option<GatewayRuns>,
+}
+/// The runs of a gateway that were alive when the newest one began. A run is the time in which one
+/// process acknowledges the gateway's orders.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GatewayRuns {
+    /// Changes whenever the list begins anew.
+    #[prost(uint64, tag = "1")]
+    pub revision: u64,
+    /// At most 16.
+    #[prost(fixed64, repeated, tag = "2")]
+    pub run_ids: ::prost::alloc::vec::Vec<u64>,
+}
+/// Reports that a run is alive.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportRunRequest {
+    /// Random, and not 0.
+    #[prost(fixed64, tag = "1")]
+    pub run_id: u64,
+    /// From the last lease. It proves that the run was alive during that revision.
+    #[prost(uint64, tag = "2")]
+    pub revision: u64,
+    /// Whether this run was recorded before. If so it joins the listed runs, and else replaces them.
+    #[prost(bool, tag = "3")]
+    pub was_recorded: bool,
+}
+/// The run is recorded, or the list is full.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportRunResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<Applied>,
 }
 /// Acknowledges one order.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6031,6 +6152,9 @@ pub struct AcknowledgeContainmentRequest {
     /// The generation of that epoch; 0 means 1. Another than the cluster's fails with CONFLICT.
     #[prost(uint32, tag = "3")]
     pub generation: u32,
+    /// The run that enforces the order (see ReportRun); 0 for none.
+    #[prost(fixed64, tag = "4")]
+    pub run_id: u64,
 }
 /// The acknowledgement is recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6313,6 +6437,32 @@ pub mod gateway_service_client {
                 .insert(GrpcMethod::new("ward.v1.GatewayService", "ReportOrders"));
             self.inner.unary(req, path, codec).await
         }
+        /// Records a run that the last lease did not list, so that the cluster notices two hosts with one
+        /// identity. Policies decide it as RenewLease. CONFLICT if the revision has changed since.
+        pub async fn report_run(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportRunRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRunResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.GatewayService/ReportRun",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.GatewayService", "ReportRun"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6365,6 +6515,15 @@ pub mod gateway_service_server {
             request: tonic::Request<super::ReportOrdersRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ReportOrdersResponse>,
+            tonic::Status,
+        >;
+        /// Records a run that the last lease did not list, so that the cluster notices two hosts with one
+        /// identity. Policies decide it as RenewLease. CONFLICT if the revision has changed since.
+        async fn report_run(
+            &self,
+            request: tonic::Request<super::ReportRunRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRunResponse>,
             tonic::Status,
         >;
     }
@@ -6614,6 +6773,51 @@ pub mod gateway_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportOrdersSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.GatewayService/ReportRun" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportRunSvc<T: GatewayService>(pub Arc<T>);
+                    impl<
+                        T: GatewayService,
+                    > tonic::server::UnaryService<super::ReportRunRequest>
+                    for ReportRunSvc<T> {
+                        type Response = super::ReportRunResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportRunRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as GatewayService>::report_run(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportRunSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
