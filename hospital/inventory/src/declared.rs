@@ -7,7 +7,7 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::documents::Class;
-use kms_client::health::{Problem, Verdict};
+use kms_client::health::{AreaVerdict, Problem, Verdict};
 use kms_client::model::{
     Absence, Absences, CollectorEndpoint, Device, Document, EdgeGroups, EntryStatus,
     GatewayCondition, GatewayRole, GatewayStatus, KeyState, Route, Service, StoredReverseRoute,
@@ -33,6 +33,8 @@ pub struct Declared {
     pub services: Vec<(Service, EntryStatus)>,
     /// Those that have announced themselves.
     pub gateways: Vec<Gateway>,
+    /// Whether the cluster's backups work; `None` if its status could not be read.
+    pub backups: Option<AreaVerdict>,
     /// Those that devices and routes may name in place of a gateway.
     pub groups: EdgeGroups,
     /// By fingerprint.
@@ -166,7 +168,7 @@ impl Declared {
         let read = futures::join!(
             devices,
             client.list_all_routes(only),
-            gateways(client),
+            gateways_and_backups(client),
             read_documents(client, DocumentKind::Class, None),
             Profiles::load(client),
             read_documents(client, DocumentKind::Device, only),
@@ -179,6 +181,7 @@ impl Declared {
             routes.map(|(list, reverse, groups)| (list.routes, list.services, reverse, groups));
         let lacks_routes = routes.is_err();
         let (routes, services, reverse_routes, groups) = notices.or_empty("routes", routes);
+        let (gateways, backups) = notices.or_empty("gateways", gateways);
         let registered = collector.as_ref().map(Option::is_some).ok();
         let mut declared = Self {
             devices: devices?,
@@ -189,7 +192,8 @@ impl Declared {
             reverse_routes,
             services,
             groups,
-            gateways: notices.or_empty("gateways", gateways),
+            gateways,
+            backups,
             classes: notices.bodies("classes", classes),
             profiles: notices.or_empty("models", profiles),
             documents: notices.bodies("contacts", documents),
@@ -283,7 +287,9 @@ async fn read_documents(
     }
 }
 
-async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
+async fn gateways_and_backups(
+    client: &Client,
+) -> Result<(Vec<Gateway>, Option<AreaVerdict>), Error> {
     let report = client.cluster_report().await?;
     let leases = report.gateways.into_iter();
     let mut conditions: BTreeMap<_, _> = leases
@@ -305,7 +311,7 @@ async fn gateways(client: &Client) -> Result<Vec<Gateway>, Error> {
             gateway.disabled_keys = Box::pin(disabled_keys(client)).await;
         }
     }
-    Ok(gateways)
+    Ok((gateways, Some(report.health.backups())))
 }
 
 /// Empty if the keys cannot be read: diagnoses then name the fault for all devices of the core.

@@ -2,6 +2,7 @@
 
 import { get } from "./api.js";
 import { WaitingApprovals } from "./approvals.js";
+import { OpenCases } from "./cases.js";
 import { h, svg, update } from "./dom.js";
 import { count, date, diagnosisText, number, plain } from "./format.js";
 import { drawGraph, highlightOnHover } from "./graph.js";
@@ -17,6 +18,7 @@ import {
   icon,
   marked,
   systemLine,
+  withCode,
 } from "./labels.js";
 import { noDevices } from "./lists.js";
 
@@ -43,6 +45,7 @@ const ALWAYS_EXPLAINED = ["refused", "failing", "silent", "new"];
  */
 export function overviewPage(refresh) {
   const approvals = new WaitingApprovals();
+  const cases = new OpenCases();
   const element = h("div", { class: "overview" });
   highlightOnHover(element);
   return {
@@ -50,7 +53,9 @@ export function overviewPage(refresh) {
     element,
     load() {
       // The page does not wait for the cluster.
-      approvals.poll().then((isNew) => (isNew && element.isConnected ? refresh() : undefined));
+      for (const read of [approvals, cases]) {
+        read.poll().then((isNew) => (isNew && element.isConnected ? refresh() : undefined));
+      }
       return get("overview");
     },
     show(data) {
@@ -58,7 +63,7 @@ export function overviewPage(refresh) {
         element,
         h("h1", { class: "unseen" }, "Overview"),
         totals(data),
-        attention(data, approvals.group()),
+        attention(data, approvals.group(), cases.group(data.status.now_ms)),
         h(
           "div",
           { class: "stack" },
@@ -118,12 +123,17 @@ function share(counts) {
 /**
  * @param {OverviewData} data
  * @param {HTMLElement | null} approvals
+ * @param {HTMLElement | null} cases
  */
-function attention(data, approvals) {
+function attention(data, approvals, cases) {
   const { attention: items, status, totals: counts, findings, failed_routes: failed } = data;
-  const open = [failedRoutes(failed), approvals, findings && openFindings(findings)].filter(
-    Boolean,
-  );
+  const open = [
+    failedRoutes(failed),
+    cases,
+    failingBackups(data.backups),
+    approvals,
+    findings && openFindings(findings),
+  ].filter(Boolean);
   if (items.length + open.length === 0) {
     return card("Needs attention", "attention", calm(status, counts));
   }
@@ -140,7 +150,25 @@ function attention(data, approvals) {
     const isBrief = !always.includes(item) && !fits;
     return attentionGroup(item, isBrief, status.now_ms);
   });
-  return card("Needs attention", "attention", open, groups);
+  // A new installation has no backup yet, and still needs to be told how to begin.
+  const firstSteps = items.length === 0 && counts.devices === 0 && noDevices();
+  return card("Needs attention", "attention", open, groups, firstSteps);
+}
+
+/** @param {OverviewData["backups"]} backups */
+function failingBackups(backups) {
+  if (backups?.state === "good") return null;
+
+  const isKnown = backups && backups.state !== "unknown";
+  const title = isKnown ? "Backups are missing or fail" : "Not known whether backups work";
+  const link = h("a", { href: "#/system" }, "Show backups");
+  const worst = backups?.details[0];
+  return h(
+    "div",
+    { class: `group ${backups?.state === "bad" ? "bad" : "warn"}`, "data-key": "backups" },
+    h("header", {}, h("h3", {}, icon("alert"), title), link),
+    worst && h("ul", {}, h("li", {}, h("p", {}, withCode(worst)))),
+  );
 }
 
 /** @param {SystemItem[]} items */

@@ -188,6 +188,7 @@ interface Graph {
 
 interface OverviewData {
   failed_routes: SystemItem[];
+  backups: { state: "good" | "warning" | "unknown" | "bad"; details: string[] } | null;
   findings: collector.FindingTotals | null;
   status: Status;
   totals: Counts;

@@ -10,6 +10,7 @@ use common::reason::Reason;
 use common::time::DAY_MS;
 use inventory::limits::COLLECTOR_WAIT;
 use inventory::{AdviceStep, Detail, Query, Row};
+use kms_client::health::AreaVerdict;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;
@@ -51,6 +52,8 @@ struct OverviewData<'a> {
     /// `None` if the collector has not answered.
     findings: Option<&'a v1::FindingTotals>,
     failed_routes: Vec<Item>,
+    /// `None` if the cluster has not answered.
+    backups: Option<&'a AreaVerdict>,
 }
 
 #[derive(Serialize)]
@@ -106,6 +109,7 @@ pub(super) async fn overview(state: &State, session: &Session) -> Result<Respons
         overview: &current.overview,
         findings: listed.response.totals.as_ref(),
         failed_routes: failed_routes(&current.declared),
+        backups: current.declared.backups.as_ref(),
     };
     page(state, &current, data)
 }

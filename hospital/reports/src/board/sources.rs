@@ -12,6 +12,7 @@ use inventory::Snapshot;
 use inventory::documents::{Named, load};
 use jiff::tz::TimeZone;
 use kms_client::Client;
+use kms_client::health::AreaState;
 use kms_client::model::{EntryStatus, Route};
 use segments::{Check, load_declared, load_plan, load_traffic};
 
@@ -46,6 +47,9 @@ pub struct SafeguardSources {
     pub firmware: Option<Vec<DeviceFirmware>>,
     /// Alarms and losses of records, since the month began.
     pub events: Option<v1::ListEventsResponse>,
+    /// Whether the cluster's backups work.
+    pub backups: Option<AreaState>,
+    pub cases: Option<Vec<cases::Listed>>,
     /// Why some are `None`; sentences for people.
     pub errors: Vec<String>,
 }
@@ -121,6 +125,10 @@ impl SafeguardSources {
         let kinds = [EventKind::Alarm].into_iter().chain(LOSSES).collect();
         let events = read_events(collector, kinds, month.range_ms().start).await;
         all.events = all.or_note("alarms", events);
+
+        let status = Box::pin(client.cluster_report()).await;
+        all.backups = all.or_note("backups", status.map(|it| it.health.backups().state));
+        all.cases = all.or_note("incidents", Box::pin(cases::list(client)).await);
         all
     }
 

@@ -4,6 +4,8 @@ use collector_api::event::EventKind;
 use collector_api::v1::{Alarm, Event, ListEventsResponse};
 use firmware::DeviceFirmware;
 use inventory::testing::Site;
+use kms_client::documents::CaseSummary;
+use kms_client::health::AreaState;
 use reports::board::SafeguardSources;
 use segments::Check;
 use serde_json::json;
@@ -65,7 +67,7 @@ fn what_is_unread_or_not_set_up_is_not_presented_as_no_problem() {
         routes: Some(Vec::new()),
         firmware: Some(vec![firmware(None)]),
         events: Some(ListEventsResponse::default()),
-        errors: Vec::new(),
+        ..SafeguardSources::default()
     });
     for expected in [
         "None is set up",
@@ -74,6 +76,45 @@ fn what_is_unread_or_not_set_up_is_not_presented_as_no_problem() {
         "for 0 devices",
     ] {
         assert!(unused.contains(expected), "{expected}: {unused}");
+    }
+}
+
+#[test]
+fn failing_backups_and_open_cases_are_put_to_the_board_but_drills_are_not() {
+    let html = |sources| {
+        Hospital::new()
+            .report_with("2031-03", sources)
+            .document()
+            .html()
+    };
+    let case = |is_drill, closed_ms, due: &str| cases::Listed {
+        id: due.to_owned(),
+        summary: CaseSummary {
+            is_drill,
+            closed_ms,
+            deadlines_ms: [("report".to_owned(), ms(due))].into(),
+            ..CaseSummary::default()
+        },
+    };
+
+    let calm = html(in_use());
+    let failing = html(SafeguardSources {
+        backups: Some(AreaState::Bad),
+        cases: Some(vec![
+            case(false, 0, "2031-04-15"),
+            case(false, 1, "2031-02-01"),
+            case(true, 0, "2031-02-02"),
+        ]),
+        ..in_use()
+    });
+
+    for expected in [
+        "They are missing or fail.",
+        "1 incident is open. 1 deadline has passed",
+        "The next deadline is on",
+    ] {
+        assert!(failing.contains(expected), "{expected}: {failing}");
+        assert!(!calm.contains(expected), "{expected}");
     }
 }
 
@@ -115,6 +156,8 @@ pub(crate) fn in_use() -> SafeguardSources {
             events: events.map(alarm).into(),
             more: false,
         }),
+        backups: Some(AreaState::Good),
+        cases: Some(Vec::new()),
         errors: Vec::new(),
     }
 }

@@ -71,6 +71,7 @@ async function overviewShowsNewAndRefusedDevicesWithoutReload({ page, listeners 
   const attention = page.getByRole("region", { name: "Needs attention" });
   await attention.getByText(/comes from 127\.0\.0\.1.*permits 10\.3\.0\.80\/29/).waitFor();
   await attention.getByText("New in the last 7 days: 2 devices").waitFor();
+  await attention.getByText("Backups are missing or fail").waitFor();
   await attention.getByText(MARKUP).first().waitFor();
   // The refused address is an unknown host, which has sent nothing.
   await page.getByText("2 of 2 sending devices").waitFor();

@@ -1,6 +1,7 @@
 //! The conclusion, and what is asked of the board.
 
 use common::text::series;
+use kms_client::health::AreaState;
 
 use super::phrases::{count, day, devices, number, today};
 use crate::board::figures::{Exposure, Report};
@@ -148,6 +149,8 @@ fn since_then(report: &Report, then: &Exposure) -> Option<String> {
 /// Of today, since that is when the board can act.
 pub(super) fn requests(report: &Report) -> Section {
     let all = [
+        incidents(report),
+        backups(report),
         deadline(report),
         updates(report),
         acceptances(report),
@@ -164,6 +167,36 @@ pub(super) fn requests(report: &Report) -> Section {
         period: today(report.created_ms),
         blocks: vec![block],
     }
+}
+
+/// If this or the backups could not be read, the report's warnings say so.
+fn incidents(report: &Report) -> Option<Text> {
+    let cases = report.today.cases?;
+    let open = count(cases.open, "incident is", "incidents are");
+    let overdue = count(cases.overdue_deadlines, "deadline has", "deadlines have");
+
+    let sentences = [
+        (cases.open > 0).then(|| format!("{open} open.")),
+        (cases.overdue_deadlines > 0).then(|| format!("{overdue} passed without an answer.")),
+        (cases.next_deadline_ms).map(|ms| format!("The next deadline is on {}.", day(ms))),
+    ];
+    let sentences: Vec<_> = sentences.into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| Text::new("Follow up security incidents.", sentences.join(" ")))
+}
+
+fn backups(report: &Report) -> Option<Text> {
+    let fact = match report.today.backups? {
+        AreaState::Good => return None,
+        AreaState::Bad => "They are missing or fail.",
+        AreaState::Warning | AreaState::Unused => "They are not made automatically.",
+        AreaState::Unknown => "It is not known whether they work.",
+    };
+
+    let rest = format!("{fact} If the keys are lost, archived messages cannot be read again.");
+    Some(Text::new(
+        "Have the backups of the encryption keys put in order.",
+        rest,
+    ))
 }
 
 fn deadline(report: &Report) -> Option<Text> {

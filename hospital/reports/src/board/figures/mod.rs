@@ -2,15 +2,18 @@
 
 mod acceptances;
 mod devices;
+mod incidents;
 mod safeguards;
 mod weaknesses;
 
 use common::time::DAY_MS;
 use jiff::tz::TimeZone;
+use kms_client::health::AreaState;
 use serde::Serialize;
 
 pub(super) use self::acceptances::{Acceptance, DecisionCounts};
 pub(super) use self::devices::{Encryption, Exposure};
+use self::incidents::Incidents;
 pub(super) use self::safeguards::{Alarms, Firmware, Routes, Safeguards, Segments};
 pub(super) use self::weaknesses::{PatchCounts, Weakness};
 use super::month::Month;
@@ -52,6 +55,9 @@ pub(super) struct Today {
     pub(super) exposure: Exposure,
     pub(super) encryption: Encryption,
     pub(super) safeguards: Safeguards,
+    /// This and the next are `None` if they could not be read.
+    pub(super) backups: Option<AreaState>,
+    pub(super) cases: Option<Incidents>,
     /// Without questions.
     pub(super) open_findings: u64,
     pub(super) worst: Vec<Weakness>,
@@ -130,6 +136,7 @@ impl Today {
         let listed = &sources.findings;
         let open = Weakness::list_open(&listed.findings, listed.now_ms);
         let occurrences = listed.findings.iter().flat_map(|it| &it.occurrences);
+        let cases = sources.safeguards.cases.as_deref();
         let dates = sources.feeds.iter().map(|it| it.newest_advisory_ms);
         let exploited: Vec<_> = open.iter().filter(|it| it.is_exploited()).collect();
         let is_exploited_scheduled =
@@ -145,6 +152,8 @@ impl Today {
             },
             encryption: Encryption::new(sources.snapshot),
             safeguards: Safeguards::new(sources),
+            backups: sources.safeguards.backups,
+            cases: cases.map(|all| Incidents::new(all, listed.now_ms)),
             open_findings: open.len() as u64,
             worst: open.into_iter().take(WORST_ROWS_MAX).collect(),
             is_exploited_scheduled,
