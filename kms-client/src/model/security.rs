@@ -26,6 +26,8 @@ pub struct SecurityWarning {
     pub remedy: String,
     /// Whether the check could not be made.
     pub unknown: bool,
+    /// Whether the site has accepted this risk, with `ward harden --sole-administrator`.
+    pub accepted: bool,
 }
 
 /// An administrator, and who could approve their requests.
@@ -39,12 +41,19 @@ pub struct Administrator {
 }
 
 impl SecurityWarning {
+    /// Whether it says what one person can do without a second one.
+    #[must_use]
+    pub fn is_about_one_person(&self) -> bool {
+        self.id.starts_with("alone-")
+    }
+
     pub(crate) fn from_wire(warning: v1::SecurityWarning) -> Self {
         Self {
             id: warning.id,
             text: warning.text,
             remedy: warning.remedy,
             unknown: warning.unknown,
+            accepted: false,
         }
     }
 }
@@ -59,9 +68,15 @@ impl SecurityReview {
                 remedy: "Ask as an operator, when all nodes are upgraded and unsealed.".to_owned(),
                 unknown: true,
             }],
-            administrators: Vec::new(),
+            ..v1::SecurityReview::default()
         });
-        let warnings = review.warnings.into_iter().map(SecurityWarning::from_wire);
+        let warnings = review.warnings.into_iter().map(|warning| {
+            let accepted = review.accepted_ids.contains(&warning.id);
+            SecurityWarning {
+                accepted,
+                ..SecurityWarning::from_wire(warning)
+            }
+        });
         let administrators = review
             .administrators
             .into_iter()

@@ -1,6 +1,7 @@
 //! What the status says about access: who approves for whom, on whom changes depend, and when that
 //! ends. Time, logins and restores change access without passing the guard.
 
+use common::operator_role::OperatorRole;
 use common::text::series;
 use common::time::{DAY_MS, in_utc};
 use ward_proto::v1::{Administrator, SecurityWarning};
@@ -23,6 +24,25 @@ pub(crate) fn administrators(access: &Access<'_>) -> Vec<Administrator> {
     };
 
     requesters(access).into_iter().map(describe).collect()
+}
+
+/// Whether the administrators are exactly two lasting keys, each of which can replace the other and
+/// approve for it: one in use, and a spare.
+pub(crate) fn is_key_and_spare(access: &Access<'_>) -> bool {
+    // A group of the provider may have any number of members who have not logged in yet.
+    let provider = access.index.login_provider();
+    let mut groups = provider.iter().flat_map(|it| it.settings.groups.values());
+    if groups.any(|roles| roles.contains(OperatorRole::Administrator)) {
+        return false;
+    }
+
+    let suffices = |credential: &Credential| {
+        let alone_ms = access.permitted_until(credential, ADMINISTER, false);
+        let lasts = alone_ms.is_some_and(|ms| !is_near(ms.min(credential.ends_ms), access.now_ms));
+        credential.is_key() && lasts && access.approvers(credential).next().is_some()
+    };
+    let all = requesters(access);
+    all.len() == 2 && all.into_iter().all(suffices)
 }
 
 /// They name people only `with_names`, for a reader who may list identities.

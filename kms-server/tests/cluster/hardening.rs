@@ -10,7 +10,7 @@ use kms_client::model::{
     ContainLevel, ContainOrder, KeyLimit, LoginProvider, NewDevice, OperatorRole,
 };
 use kms_server::Operator;
-use kms_server::policy::hardening::{POLICY_ID, RULES};
+use kms_server::policy::hardening::{POLICY_ID, RULES, SOLE_POLICY_ID, SOLE_RULES};
 use net::identity::{IdentityDir, Role};
 
 use crate::approvals::approve_only;
@@ -29,10 +29,13 @@ pub(crate) async fn invite(cluster: &Cluster, by: &Client, id: &str) -> Result<C
     cluster.join_with(&created.token, id).await
 }
 
-/// The ids of the warnings about one person.
+/// The ids of the warnings about one person that are not accepted.
 async fn alone(client: &Client) -> Vec<String> {
     let warnings = client.security_review().await.unwrap().warnings;
-    let ids = warnings.into_iter().map(|it| it.id);
+    let ids = warnings
+        .into_iter()
+        .filter(|it| !it.accepted)
+        .map(|it| it.id);
     ids.filter(|id| id.starts_with("alone-")).collect()
 }
 
@@ -229,4 +232,34 @@ async fn the_two_administrators_of_a_restore_approve_for_each_other() {
     }
     host.node.stop().await;
     cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sole_administrator_s_risk_is_accepted_only_with_exactly_one_spare() {
+    let cluster = Cluster::of_one().await;
+    let first = cluster.operator();
+    let alice = invite(&cluster, &first, "alice").await.unwrap();
+    invite(&cluster, &first, "safe").await.unwrap();
+    let viewer = first.create_operator_token("monitor", &[OperatorRole::Viewer], TTL);
+    let token = viewer.await.unwrap().token;
+    cluster.join_with(&token, "monitor").await.unwrap();
+
+    alice.put_policy(SOLE_POLICY_ID, SOLE_RULES).await.unwrap();
+    assert!(!alone(&alice).await.is_empty(), "three administrators");
+
+    alice
+        .revoke_identity(Role::Operator, "admin")
+        .await
+        .unwrap();
+    assert_eq!(alone(&alice).await, Vec::<String>::new());
+    let all = alice.security_review().await.unwrap().warnings;
+    assert!(all.iter().any(|it| it.id == "alone-policies"));
+
+    let grant = r#"permit (principal == Ward::Operator::"monitor",
+        action == Ward::Action::"DeleteBackup", resource);"#;
+    alice.put_policy("grant", grant).await.unwrap();
+    assert_eq!(alone(&alice).await, ["alone-destruction"]);
+
+    alice.revoke_identity(Role::Operator, "safe").await.unwrap();
+    assert!(alone(&alice).await.iter().any(|id| id == "alone-policies"));
 }

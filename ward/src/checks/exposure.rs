@@ -4,12 +4,15 @@
 use std::path::Path;
 use std::time::Duration;
 
+use kms_client::model::SecurityWarning;
+
 use crate::arguments::GlobalOptions;
 use crate::client::{client, identity_dir};
 use crate::error::{Failure, Reason};
 use crate::host::settings_kind::is_collector;
+use crate::output::Format;
 use crate::report::Report;
-use crate::runtime;
+use crate::{runtime, screen, security_warnings};
 
 pub(crate) fn report(global: &GlobalOptions, config: Option<&Path>) -> Report {
     let mut report = Report::default();
@@ -55,14 +58,26 @@ fn cluster(report: &mut Report, global: &GlobalOptions) {
                 "its policies and nodes were reviewed, with no warning",
             );
         }
-        Ok(review) => {
-            for warning in review.warnings {
-                report.warn(warning.id, warning.text, warning.remedy);
-            }
-        }
+        Ok(review) => add_warnings(report, global.format(), &review.warnings),
         Err(failure) => {
             let finding = format!("{unknown}: {failure}");
             report.warn(subject, finding, "see `ward cluster status`");
+        }
+    }
+}
+
+fn add_warnings(report: &mut Report, format: Format, warnings: &[SecurityWarning]) {
+    let entries = if format == Format::Text && screen::get().is_some() {
+        security_warnings::combined(warnings)
+    } else {
+        security_warnings::separate(warnings)
+    };
+
+    for entry in entries {
+        if entry.is_accepted {
+            report.ok(entry.id, format!("accepted risk: {}", entry.text));
+        } else {
+            report.warn(entry.id, entry.text, entry.remedy);
         }
     }
 }

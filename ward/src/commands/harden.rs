@@ -5,7 +5,7 @@ use clap::Args;
 use common::text::series;
 use kms_client::Client;
 use kms_client::model::{Administrator, OperatorKey, SecurityReview, SecurityWarning};
-use kms_server::policy::hardening::{POLICY_ID, RULES};
+use kms_server::policy::hardening::{POLICY_ID, RULES, SOLE_POLICY_ID, SOLE_RULES};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -27,9 +27,21 @@ pub(crate) struct HardenArguments {
     /// Only show the rules. Fails if an administrator would have no approver.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
+    /// For a site with one administrator and a spare identity: apply only the rules that need no
+    /// second person, and accept the risk that remains.
+    #[arg(long)]
+    sole_administrator: bool,
 }
 
 pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
+    if arguments.sole_administrator {
+        Box::pin(for_one(global, arguments)).await
+    } else {
+        Box::pin(for_team(global, arguments)).await
+    }
+}
+
+async fn for_team(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
     let client = client(global)?;
     let format = global.format();
     let plan = View::read(&client).await?;
@@ -76,6 +88,46 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> R
     Ok(())
 }
 
+/// Records that the site accepts what its one administrator can do (ADR 0107).
+async fn for_one(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
+    let client = client(global)?;
+    let format = global.format();
+    let review = client.security_review().await?;
+
+    let all = &review.administrators;
+    let has_spare = all.len() == 2 && all.iter().all(|it| !it.approvers.is_empty());
+    if !has_spare {
+        return Err(Failure::new(Reason::INVALID_ARGUMENT, SPARE_NEEDED));
+    }
+
+    let plan = SoleView::new(review);
+    let can_confirm = format == Format::Text && is_at_terminal();
+    if plan.in_force || arguments.dry_run || !(arguments.yes || can_confirm) {
+        print_note("Nothing is changed.");
+        return print(format, &plan);
+    }
+    if !arguments.yes {
+        print(format, &plan)?;
+        if prompt("Type accept to apply the rules and accept that risk: ")?.trim() != "accept" {
+            return Err(Failure::new(
+                Reason::INVALID_ARGUMENT,
+                "nothing was changed",
+            ));
+        }
+    }
+
+    let stored = new_policy::put_text(global, &client, SOLE_POLICY_ID, SOLE_RULES, None).await;
+    stored.map_err(with_unknown_outcome)?;
+
+    // The status has no read barrier of its own.
+    client.describe_policy(SOLE_POLICY_ID).await?;
+    let result = SoleView::new(client.security_review().await?);
+    if !result.in_force {
+        return Err(Failure::new(Reason::CHECK_FAILED, NOT_ACCEPTED));
+    }
+    print(format, &result)
+}
+
 /// A write whose answer was lost may have been applied.
 fn with_unknown_outcome(failure: Failure) -> Failure {
     if failure.may_pass() || *failure.reason() == Reason::DEADLINE {
@@ -106,7 +158,8 @@ fn check_approvers(administrators: &[Administrator], is_stored: bool) -> Result<
             "nothing was changed, since nobody could approve for {}: let the installation's first \
              operator invite three people with `ward token add NAME --role administrator`, and \
              then revoke that operator with `ward identity revoke`. Add the --fingerprint that \
-             each gets from `ward identity prepare`",
+             each gets from `ward identity prepare`. If you are the only one, see \
+             --sole-administrator",
             series(&without, "and")
         )
     };
@@ -195,6 +248,10 @@ impl View {
 }
 
 impl Rule {
+    fn text(&self) -> String {
+        item("* ", &self.demands) + &item("  ", &format!("Cost: {}", self.cost))
+    }
+
     /// Reads a policy with the comment above it.
     fn read(text: &str) -> Self {
         let (comments, cedar): (Vec<_>, Vec<_>) =
@@ -219,10 +276,7 @@ impl Output for View {
             (false, true) => "\nThese rules would replace the different policy `harden`:\n",
             (false, false) => "\nThese rules would be added, as the policy `harden`:\n",
         };
-        for rule in &self.rules {
-            text += &item("* ", &rule.demands);
-            text += &item("  ", &format!("Cost: {}", rule.cost));
-        }
+        text.extend(self.rules.iter().map(Rule::text));
         text += "\nUnder these rules one administrator can still:\n";
         text.extend(self.remains.iter().map(|it| item("* ", it)));
         let mut table = Table::new(&["ADMINISTRATOR", "APPROVERS"]);
@@ -251,6 +305,36 @@ impl Output for View {
     }
 }
 
+#[derive(Serialize)]
+struct SoleView {
+    /// Whether the nodes count the risk as accepted.
+    in_force: bool,
+    rules: Vec<Rule>,
+    warnings: Vec<SecurityWarning>,
+}
+
+impl SoleView {
+    fn new(review: SecurityReview) -> Self {
+        Self {
+            in_force: review.warnings.iter().any(|it| it.accepted),
+            rules: SOLE_RULES.split("\n\n").map(Rule::read).collect(),
+            warnings: review.warnings,
+        }
+    }
+}
+
+impl Output for SoleView {
+    fn text(&self) -> String {
+        let mut text = security_warnings::text(&self.warnings);
+        if !self.in_force {
+            text += &format!("\nThese rules would be added, as the policy `{SOLE_POLICY_ID}`:\n");
+            text.extend(self.rules.iter().map(Rule::text));
+            text += "\nWhoever has either administrator's key can still do everything.\n";
+        }
+        text
+    }
+}
+
 /// A paragraph of a list, after a mark of two characters.
 fn item(mark: &str, text: &str) -> String {
     format!("{mark}{}\n", wrapped(text, COLUMNS - 2).join("\n  "))
@@ -270,6 +354,15 @@ const REMAINS: &[&str] = &[
     "Save a backup. It opens only with a seal, so keep seals away from administrators.",
 ];
 
+const SPARE_NEEDED: &str = "nothing was changed: run this as one of exactly two administrators, \
+                            whom the first operator has invited before it was revoked. The \
+                            manual's page start/small-site.md has the commands";
+
+const NOT_ACCEPTED: &str = "the rules were stored, but the risk does not count as accepted. Each \
+                            key must be able to change policies alone for more than 60 days, no \
+                            group of the login provider may make administrators, and the nodes \
+                            need version 0.4.0. Check that, and run this again";
+
 const SUCCESSORS: &str = "Invite later colleagues by their keys: they run `ward identity \
                           prepare`, you add --fingerprint to `ward token add`, and the approver \
                           gets that fingerprint from them. Then any two administrators suffice. \
@@ -286,7 +379,8 @@ mod tests {
 
     #[test]
     fn every_rule_has_its_demand_and_its_cost() {
-        for rule in RULES.split("\n\n").map(Rule::read) {
+        let all = RULES.split("\n\n").chain(SOLE_RULES.split("\n\n"));
+        for rule in all.map(Rule::read) {
             assert!(rule.cedar.starts_with("@id("), "{}", rule.cedar);
             assert!(rule.demands.ends_with('.') && rule.cost.ends_with('.'));
         }

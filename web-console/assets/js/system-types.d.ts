@@ -19,7 +19,7 @@ type SystemSection =
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;
-  warnings: { id: string; text: string; remedy: string }[] | null;
+  warnings: { id: string; text: string; remedy: string; accepted: boolean }[] | null;
 }
 
 interface ListedKey {

@@ -19,7 +19,10 @@ import {
 } from "./labels.js";
 import { changer, pageQuery, pager, searchField } from "./lists.js";
 import { RestrictedRead, unavailable } from "./restricted.js";
-import { warningNotes } from "./warnings.js";
+import { detailLines, warningNotes } from "./warnings.js";
+
+const ACCEPTED =
+  "Accepted risk: the sole administrator, or whoever has one of the two keys, acts alone.";
 
 /** Keys and seals are read again after this time. */
 const AUDITED_AGE_MS = 300_000;
@@ -121,7 +124,7 @@ function verdict(data, isCurrent) {
     const found = entries(SECTIONS).filter(([key]) => worstOf(data[key]) === state);
     return found.map(([, title]) => title).join(", ");
   });
-  const warnings = data.warnings?.length ?? 0;
+  const warnings = openWarnings(data.warnings ?? []).length;
   const text = [
     bad && `Problems: ${bad}.`,
     warning && `Warnings: ${warning}.`,
@@ -156,8 +159,24 @@ function health(data, isCurrent) {
 function security(warnings) {
   if (!warnings) return none("Unknown: the cluster does not answer.");
   if (warnings.length === 0) return none(marked(["Every check has passed.", "check", "good"]));
-  const texts = warnings.map((it) => `${it.text} ${it.remedy}`);
-  return h("div", { class: "notes" }, warningNotes(texts));
+
+  const accepted = warnings.filter((it) => it.accepted).map((it) => it.text);
+  const risk = accepted.length > 0 && note("info", ACCEPTED, detailLines(accepted));
+  return h("div", { class: "notes" }, warningNotes(openWarnings(warnings)), risk);
+}
+
+/**
+ * The texts of those that are not accepted. All that one person can do is one, with details.
+ * @param {NonNullable<SystemData["warnings"]>} warnings
+ */
+function openWarnings(warnings) {
+  const open = warnings.filter((it) => !it.accepted);
+  const alone = open.filter((it) => it.id.startsWith("alone-"));
+  const others = open.filter((it) => !alone.includes(it)).map((it) => `${it.text} ${it.remedy}`);
+  if (!alone[0]) return others;
+
+  const headline = `Dangerous actions lack a two-person rule. ${alone[0].remedy}`;
+  return [[headline, ...alone.map((it) => it.text)].join("\n"), ...others];
 }
 
 /** @param {Shown} data */

@@ -11,14 +11,15 @@ const DURATION = /\b\d+ (s|min|h|(second|minute|hour|day)s?)\b/g;
 
 /**
  * Those that are not put away, and a line that counts the others.
- * @param {string[]} texts
+ * @param {string[]} texts The further lines of each are its details.
  */
 export function warningNotes(texts) {
   const away = dismissed();
   const shown = [...new Set(texts)].filter((text) => !away.has(keyOf(text)));
   const notes = shown.map((text) => {
     const attributes = { class: "quiet", "data-action": "dismiss", "data-value": keyOf(text) };
-    const element = note("warn", withCode(sentence(text)));
+    const [headline = "", ...details] = text.split("\n");
+    const element = note("warn", withCode(sentence(headline)), detailLines(details));
     element.append(h("button", attributes, "Put away"));
     return element;
   });
@@ -28,6 +29,11 @@ export function warningNotes(texts) {
   const restore = h("button", attributes, "Show again");
   const text = `Put away for a week: ${count(others.length, "warning")}.`;
   return [...notes, h("p", { class: "aside" }, text, restore)];
+}
+
+/** @param {string[]} details */
+export function detailLines(details) {
+  return details.flatMap((text) => [h("br"), h("small", {}, text)]);
 }
 
 /**

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use common::operator_role::OperatorRole;
 use common::text::{counted, first_of, series};
 use common::time::{DAY_MS, date};
 use ward_proto::health::NAMES_SHOWN;
@@ -13,7 +14,7 @@ use crate::api::context::NodeContext;
 use crate::api::request::RequestContext;
 use crate::lockout::review::{self, warning};
 use crate::lockout::{Access, access_records};
-use crate::policy::hardening::{PROBES, Verdict};
+use crate::policy::hardening::{PROBES, SOLE_POLICY_ID, Verdict};
 use crate::policy::{Action, LoginAttributes, PolicySet, Principal, PrincipalKind};
 use crate::state::{Index, OperatorRoles, Role};
 
@@ -44,7 +45,8 @@ fn review_people(node: &NodeContext, now_ms: u64, with_names: bool) -> SecurityR
     let index = node.replica.read(access_records);
     let access = Access::of(&index, &node.policies, now_ms);
 
-    let mut warnings = alone(node, &access);
+    let mut warnings = alone(node, access.principals());
+    let accepted_ids = accepted_ids(node, &access, &warnings);
     warnings.extend(review::warnings(&access, with_names));
     warnings.extend(incomplete_revocations(&index, with_names));
 
@@ -56,7 +58,33 @@ fn review_people(node: &NodeContext, now_ms: u64, with_names: bool) -> SecurityR
     SecurityReview {
         warnings,
         administrators,
+        accepted_ids,
     }
+}
+
+/// Which of the warnings about one person a site with one administrator has accepted (ADR 0107).
+fn accepted_ids(
+    node: &NodeContext,
+    access: &Access<'_>,
+    warnings: &[SecurityWarning],
+) -> Vec<String> {
+    let is_recorded = node.replica.read(|index| {
+        index.policy(SOLE_POLICY_ID).is_some() && index.policy_end(SOLE_POLICY_ID).is_none()
+    });
+    if !is_recorded || !review::is_key_and_spare(access) {
+        return Vec::new();
+    }
+
+    // What somebody else can do alone is another risk, which nobody has accepted.
+    let is_administrator = |operator: &Principal| {
+        let role = OperatorRole::Administrator;
+        matches!(operator.kind, PrincipalKind::Operator(roles) if roles.contains(role))
+    };
+    let of_others = alone(node, access.principals().filter(|it| !is_administrator(it)));
+
+    let known = warnings.iter().filter(|it| !it.unknown);
+    let accepted = known.filter(|it| of_others.iter().all(|other| other.id != it.id));
+    accepted.map(|it| it.id.clone()).collect()
 }
 
 fn incomplete_revocations(index: &Index, with_names: bool) -> Option<SecurityWarning> {
@@ -107,11 +135,14 @@ fn principal(id: &str, roles: OperatorRoles, login: Option<LoginAttributes>) -> 
 }
 
 /// What at least one of the operators can do alone.
-fn alone(node: &NodeContext, access: &Access<'_>) -> Vec<SecurityWarning> {
+fn alone<'a>(
+    node: &NodeContext,
+    operators: impl Iterator<Item = &'a Principal>,
+) -> Vec<SecurityWarning> {
     // Operators whom no policy names differ only in their roles and logins.
     let naming = node.policies.with_current(PolicySet::by_identity);
     let mut kinds = HashSet::new();
-    let distinct = access.principals().filter(|operator| {
+    let distinct = operators.filter(|operator| {
         naming.contains_key(&(Role::Operator, operator.id.clone()))
             || kinds.insert((operator.kind, operator.login.clone()))
     });

@@ -389,6 +389,8 @@ async function systemShowsWhatIsKnownAndRotatesAKeyOnce({ page, running }) {
 async function aWarningIsPutAwayUntilItChanges({ page }) {
   const security = page.getByRole("region", { name: "Security", exact: true });
   const away = security.getByText("Put away for a week: 1 warning.");
+  await security.getByText("One person can change policies").waitFor();
+  assert.equal(await security.locator(".note", { hasText: "One person can" }).count(), 1);
   await security.getByRole("button", { name: "Put away" }).first().click();
   await away.waitFor();
   await page.reload();
