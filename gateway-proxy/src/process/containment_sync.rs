@@ -216,15 +216,8 @@ impl SyncTasks {
             // request to the node that answered.
             let reports_condition = self.reports_condition.load(Ordering::Relaxed);
             let condition = reports_condition.then(|| self.health.condition());
-            let floating = self.health.floating_reports();
-            let disks = self.health.disks();
-            let without_payloads = self.health.devices_without_payloads();
-            let renewed = self.client.renew_lease_with_host(
-                condition.as_ref(),
-                &floating,
-                &disks,
-                &without_payloads,
-            );
+            let host = self.health.host_report();
+            let renewed = self.client.renew_lease_with_host(condition.as_ref(), &host);
             let pause = match renewed.await {
                 Ok((lease, group)) => {
                     if self.device_table.set_group(group) {

@@ -27,7 +27,7 @@ use common::ids::DeviceId;
 use common::reason::IdentityRefusal;
 use common::status::Status;
 use common::version::ProgramReport;
-use kms_client::model::{GatewayCondition, GatewayFault};
+use kms_client::model::{GatewayCondition, GatewayFault, HostReport};
 use routes::EntryName;
 
 use self::addresses::{Extent, ListenAddresses, Lost};
@@ -383,6 +383,17 @@ impl Health {
                      and the gateway's log",
                 )
             }
+        }
+    }
+
+    /// What the KMS gets with the condition.
+    pub(crate) fn host_report(&self) -> HostReport {
+        HostReport {
+            floating: self.floating_reports(),
+            disks: self.disks(),
+            devices_without_payloads: self.devices_without_payloads().to_vec(),
+            program: Some(ProgramReport::own()),
+            rules_program: self.rules_program(),
         }
     }
 

@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use common::disk::DiskReport;
 use common::error::Error;
 use common::generation::Generation;
 use net::identity::Incarnation;
@@ -14,7 +13,7 @@ use super::Client;
 use super::nodes::Route;
 use crate::limits::REPORTED_ORDERS_MAX;
 use crate::model::{
-    ContainOrder, FloatingReport, GatewayCondition, GatewayRole, Lease, condition_to_wire,
+    ContainOrder, GatewayCondition, GatewayRole, HostReport, Lease, condition_to_wire,
     level_to_wire,
 };
 
@@ -90,7 +89,7 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<Lease, Error> {
-        let condition = condition.map(|it| condition_to_wire(it, &[], &[], &[]));
+        let condition = condition.map(|it| condition_to_wire(it, &HostReport::default()));
         Ok(self.request_lease(condition.as_ref(), false).await?.0)
     }
 
@@ -104,24 +103,23 @@ impl Client {
         &self,
         condition: Option<&GatewayCondition>,
     ) -> Result<(Lease, Option<String>), Error> {
-        self.renew_lease_with_host(condition, &[], &[], &[]).await
+        self.renew_lease_with_host(condition, &HostReport::default())
+            .await
     }
 
-    /// As [`renew_member_lease`](Self::renew_member_lease), and reports the gateway's floating
-    /// addresses, its disks, and the devices of which it archives no payloads with its condition.
+    /// As [`renew_member_lease`](Self::renew_member_lease), and reports on the gateway's host with
+    /// its condition.
     ///
     /// # Errors
     ///
     /// As [`renew_lease`](Self::renew_lease).
+    #[doc(hidden)]
     pub async fn renew_lease_with_host(
         &self,
         condition: Option<&GatewayCondition>,
-        floating: &[FloatingReport],
-        disks: &[DiskReport],
-        without_payloads: &[String],
+        host: &HostReport,
     ) -> Result<(Lease, Option<String>), Error> {
-        let condition =
-            condition.map(|it| condition_to_wire(it, floating, disks, without_payloads));
+        let condition = condition.map(|it| condition_to_wire(it, host));
         self.request_lease(condition.as_ref(), true).await
     }
 

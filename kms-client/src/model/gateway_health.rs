@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use common::disk::DiskReport;
+use common::version::ProgramReport;
 use ward_proto::{DEVICES_WITHOUT_PAYLOADS_MAX, v1};
 
 /// The condition of a gateway when it last got a lease.
@@ -55,6 +56,18 @@ pub struct FloatingReport {
     pub absent_for: Option<Duration>,
 }
 
+/// What Ward's own gateway reports with its [`GatewayCondition`]. It grows with the gateway.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct HostReport {
+    pub floating: Vec<FloatingReport>,
+    pub disks: Vec<DiskReport>,
+    pub devices_without_payloads: Vec<String>,
+    pub program: Option<ProgramReport>,
+    /// That of `firewall-rules --follow`, while it runs.
+    pub rules_program: Option<ProgramReport>,
+}
+
 impl GatewayHealth {
     /// For how long the gateway has had no lease, if its last one has expired.
     #[must_use]
@@ -67,9 +80,7 @@ impl GatewayHealth {
 
 pub(crate) fn condition_to_wire(
     condition: &GatewayCondition,
-    floating: &[FloatingReport],
-    disks: &[DiskReport],
-    without_payloads: &[String],
+    host: &HostReport,
 ) -> v1::GatewayCondition {
     let milliseconds = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let address = |report: &FloatingReport| v1::FloatingAddress {
@@ -82,12 +93,17 @@ pub(crate) fn condition_to_wire(
         devices: fault.devices,
         for_ms: milliseconds(fault.lasts),
     };
-    let without_payloads = without_payloads.iter().take(DEVICES_WITHOUT_PAYLOADS_MAX);
+    let without_payloads = host
+        .devices_without_payloads
+        .iter()
+        .take(DEVICES_WITHOUT_PAYLOADS_MAX);
 
     v1::GatewayCondition {
         devices_without_payloads: without_payloads.cloned().collect(),
-        floating: floating.iter().map(address).collect(),
-        disks: disks.iter().map(v1::DiskSpace::from).collect(),
+        floating: host.floating.iter().map(address).collect(),
+        program: host.program.clone().map(Into::into),
+        rules_program: host.rules_program.clone().map(Into::into),
+        disks: host.disks.iter().map(v1::DiskSpace::from).collect(),
         archive_without_store: condition.archive_without_store,
         ready: condition.ready,
         devices: condition.devices,

@@ -99,7 +99,9 @@ pub use envelope::fingerprint::{FingerprintMalformed, KeyFingerprint};
 use envelope::id::Id;
 pub use envelope::id::{KeyId, KeyVersion, ObjectId};
 use envelope::secret::SecretKey;
-pub use gateway_health::{FloatingReport, GatewayCondition, GatewayFault, GatewayHealth};
+pub use gateway_health::{
+    FloatingReport, GatewayCondition, GatewayFault, GatewayHealth, HostReport,
+};
 pub(crate) use gateway_health::{condition_to_wire, health_from_wire};
 pub use identity::{CreatedJoinToken, IssuedCertificate, KnownIdentity};
 pub use import::ImportParameters;

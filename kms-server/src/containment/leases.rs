@@ -10,9 +10,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use common::ids::DeviceId;
+use common::version::ProgramReport;
 use ward_proto::DEVICES_WITHOUT_PAYLOADS_MAX;
 use ward_proto::peer::v1::HeardGateway;
-use ward_proto::v1::{GatewayCondition, GatewayHealth};
+use ward_proto::v1::{GatewayCondition, GatewayHealth, Program};
 
 #[derive(Default)]
 pub(crate) struct Leases(Mutex<BTreeMap<String, Granted>>);
@@ -104,6 +105,11 @@ fn bounded(mut condition: GatewayCondition) -> GatewayCondition {
     condition.disks.retain(|disk| is_identifier(&disk.folder));
     condition.disks.truncate(DISKS_MAX);
 
+    // The conversion drops a text that is no version.
+    let checked = |program: Program| Program::from(ProgramReport::from(&program));
+    condition.program = condition.program.map(checked);
+    condition.rules_program = condition.rules_program.map(checked);
+
     let devices = &mut condition.devices_without_payloads;
     devices.retain(|id| id.parse::<DeviceId>().is_ok());
     devices.truncate(DEVICES_WITHOUT_PAYLOADS_MAX);
@@ -140,6 +146,8 @@ mod tests {
             devices_without_payloads: Vec::new(),
             floating: Vec::new(),
             disks: Vec::new(),
+            program: None,
+            rules_program: None,
             ready: false,
             devices: 2,
             faults: reasons

@@ -77,7 +77,11 @@ async fn check_devices_without_payloads(operator: &Client, core: &Client) {
     let mut devices: Vec<_> = (0..2_000).map(|number| format!("{number:0128}")).collect();
     devices[0] = "not an id".to_owned();
     let condition = GatewayCondition::default();
-    let renewed = core.renew_lease_with_host(Some(&condition), &[], &[], &devices);
+    let host = kms_client::model::HostReport {
+        devices_without_payloads: devices.to_vec(),
+        ..Default::default()
+    };
+    let renewed = core.renew_lease_with_host(Some(&condition), &host);
     renewed.await.unwrap();
 
     let report = operator.cluster_report().await.unwrap();

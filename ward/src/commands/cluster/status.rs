@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use common::disk::DiskReport;
 use common::status::Status;
+use common::version::ProgramReport;
 use kms_client::health::{DiskOwner, Health, Subject, Verdict};
 use kms_client::model::{
     BackupStatus, ClusterHealth, ClusterReport, GatewayHealth, GatewayStatus, ManualSeal,
@@ -14,7 +15,7 @@ use serde::Serialize;
 
 use super::check::{CheckArguments, CheckView};
 use super::groups::{self, GroupView};
-use super::{backups, disks, failed_routes, health};
+use super::{backups, disks, failed_routes, health, versions};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
@@ -48,6 +49,11 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Re
     if can_read_routes && view.gateway_status.is_good() {
         view.route_status = failed_routes::status(&client).await;
     }
+
+    // During a fault, the status must not wait for the collector's address.
+    if can_read_routes && view.healthy == Some(true) {
+        view.collector = versions::of_collector(&client).await;
+    }
     print(global.format(), &view)
 }
 
@@ -75,6 +81,8 @@ struct StatusView {
     gateways: Vec<GatewayView>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     groups: Vec<GroupView>,
+    /// Null if none is registered, or if it was not asked.
+    collector: Option<ProgramReport>,
     /// 1, and more after each restore.
     generation: u32,
     /// Null when an older node answered.
@@ -108,6 +116,8 @@ struct StatusView {
     backup_summary: String,
     #[serde(skip)]
     disk_text: String,
+    #[serde(skip)]
+    programs: Vec<(String, ProgramReport)>,
 }
 
 #[derive(Serialize)]
@@ -122,6 +132,8 @@ struct NodeView {
     applied_index: u64,
     /// Null when it does not answer.
     pid: Option<u32>,
+    #[serde(flatten)]
+    program: ProgramReport,
     healthy: bool,
     ailments: Vec<&'static str>,
     /// Null for the leader, and where no leader reports it.
@@ -153,6 +165,10 @@ struct GatewayView {
     group: Option<String>,
     address: Option<String>,
     pid: u32,
+    #[serde(flatten)]
+    program: ProgramReport,
+    /// Null unless it sees `firewall-rules --follow` run on its host.
+    rules_process: Option<ProgramReport>,
     /// Whether it gets leases and serves all its devices; null while it starts or stops, and where
     /// no node knows.
     healthy: Option<bool>,
@@ -206,6 +222,8 @@ impl StatusView {
             nodes: status.nodes.iter().map(node).collect(),
             gateways: GatewayView::all(&report),
             groups: groups::views(&report),
+            collector: None,
+            programs: health.programs().named(name_of),
             generation: report.generation.number(),
             backups: report.backups,
             manual_seal: report.manual_seal,
@@ -240,12 +258,16 @@ impl GatewayView {
         let condition = lease.and_then(|lease| lease.condition.as_ref());
         let faults = condition.iter().flat_map(|condition| &condition.faults);
         let disks = disks::of(&report.health, &DiskOwner::Gateway(gateway.id.clone()));
+        let programs = report.health.programs();
+        let program = programs.gateways.get(&gateway.id);
 
         Self {
             role: gateway.role.as_str(),
             group: report.groups.group_of(&gateway.id).map(str::to_owned),
             address: gateway.address.clone(),
             pid: gateway.pid,
+            program: program.cloned().unwrap_or_default(),
+            rules_process: programs.rules.get(&gateway.id).cloned(),
             healthy: verdict.is_healthy(),
             last_contact_ms: lease.map(|lease| lease.last_contact.as_millis()),
             devices: condition.map(|condition| condition.devices),
@@ -275,6 +297,7 @@ impl NodeView {
         let has_fault = verdict.and_then(Verdict::is_healthy) == Some(false);
         let disks = disks::of(health, &DiskOwner::Node(node.id.0));
         let state = verdict.map(|verdict| disks::health_cell(verdict, &disks));
+        let program = health.programs().nodes.get(&node.id.0);
 
         Self {
             id: names.number_of(node.id.0),
@@ -285,6 +308,7 @@ impl NodeView {
             sealed: node.sealed,
             applied_index: node.applied_index,
             pid: node.pid,
+            program: program.cloned().unwrap_or_default(),
             healthy: !has_fault,
             ailments: node.ailments.iter().map(|it| it.as_str()).collect(),
             last_contact_ms: node.last_contact.map(|it| it.as_millis()),
@@ -421,6 +445,7 @@ impl Output for StatusView {
         let postponed: String = postponed.collect();
         let groups = groups::text(&self.groups);
         let disks = &self.disk_text;
+        let versions = versions::text(&self.programs, self.collector.as_ref());
         // A pipe keeps the released text.
         let warnings = if screen::get().is_some() && !self.warnings.is_empty() {
             format!("\n{}", security_warnings::text(&self.warnings))
@@ -429,7 +454,7 @@ impl Output for StatusView {
         };
         format!(
             "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
-             {postponed}\n{nodes}\n{gateways}{groups}{disks}{warnings}"
+             {postponed}\n{nodes}\n{gateways}{groups}{disks}{versions}{warnings}"
         )
     }
 }
@@ -467,6 +492,7 @@ mod tests {
             sealed: false,
             applied_index: 0,
             pid: None,
+            program: ProgramReport::default(),
             healthy: false,
             ailments: Vec::new(),
             last_contact_ms: None,
