@@ -285,7 +285,7 @@ fn versions(health: &Health, collector: Option<&v1::GetCollectorStatusResponse>)
 }
 
 fn version_item(program: &ProgramReport, names: &[String]) -> Item {
-    let names = first_of(names, SYSTEM_ITEMS_MAX);
+    let names = format!("run by {}", first_of(names, SYSTEM_ITEMS_MAX));
 
     let (label, text) = match program.is_replaced {
         Some(true) => (Label::Warning, format!("{names}; {RESTART_REMEDY}")),
