@@ -26,8 +26,8 @@ pub(crate) fn administrators(access: &Access<'_>) -> Vec<Administrator> {
     requesters(access).into_iter().map(describe).collect()
 }
 
-/// Whether the administrators are exactly two lasting keys, each of which can replace the other and
-/// approve for it: one in use, and a spare.
+/// Whether the administrators are exactly two lasting keys, each of which can replace the other:
+/// one in use, and a spare.
 pub(crate) fn is_key_and_spare(access: &Access<'_>) -> bool {
     // A group of the provider may have any number of members who have not logged in yet.
     let provider = access.index.login_provider();
@@ -39,10 +39,14 @@ pub(crate) fn is_key_and_spare(access: &Access<'_>) -> bool {
     let suffices = |credential: &Credential| {
         let alone_ms = access.permitted_until(credential, ADMINISTER, false);
         let lasts = alone_ms.is_some_and(|ms| !is_near(ms.min(credential.ends_ms), access.now_ms));
-        credential.is_key() && lasts && access.approvers(credential).next().is_some()
+        credential.is_key() && lasts
     };
     let all = requesters(access);
-    all.len() == 2 && all.into_iter().all(suffices)
+
+    // Some changes always take two. One direction is enough, and is all that is left once one key
+    // has invited the successor of the other.
+    let has_pair = all.iter().any(|it| access.approvers(it).next().is_some());
+    all.len() == 2 && has_pair && all.into_iter().all(suffices)
 }
 
 /// They name people only `with_names`, for a reader who may list identities.

@@ -94,9 +94,7 @@ async fn for_one(global: &GlobalOptions, arguments: HardenArguments) -> Result<(
     let format = global.format();
     let review = client.security_review().await?;
 
-    let all = &review.administrators;
-    let has_spare = all.len() == 2 && all.iter().all(|it| !it.approvers.is_empty());
-    if !has_spare {
+    if review.administrators.len() != 2 {
         return Err(Failure::new(Reason::INVALID_ARGUMENT, SPARE_NEEDED));
     }
 
@@ -359,9 +357,10 @@ const SPARE_NEEDED: &str = "nothing was changed: run this as one of exactly two 
                             manual's page start/small-site.md has the commands";
 
 const NOT_ACCEPTED: &str = "the rules were stored, but the risk does not count as accepted. Each \
-                            key must be able to change policies alone for more than 60 days, no \
-                            group of the login provider may make administrators, and the nodes \
-                            need version 0.4.0. Check that, and run this again";
+                            key must be able to change policies alone for more than 60 days, one \
+                            must be able to approve for the other, no group of the login provider \
+                            may make administrators, and the nodes need version 0.4.0. Check that, \
+                            and run this again";
 
 const SUCCESSORS: &str = "Invite later colleagues by their keys: they run `ward identity \
                           prepare`, you add --fingerprint to `ward token add`, and the approver \

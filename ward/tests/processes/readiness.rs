@@ -66,6 +66,28 @@ fn until_all_agree(stack: &Stack, console: &Console, is_edge_healthy: bool) {
     until_served(node, "/metrics", &metrics);
 }
 
+/// Waits until `--check` gives these areas these states, for an operator and for the node itself.
+fn until_checked(stack: &Stack, expected: &[(&str, &str)]) {
+    let areas = Vec::from_iter(expected.iter().map(|(area, _)| *area)).join(",");
+    let passes = expected.iter().all(|(_, state)| *state == "good");
+
+    for identity in ["operator", "node-1/tls"] {
+        let code = wait_for(&format!("{identity} to find {expected:?}"), || {
+            let mut command = stack.verb(&["cluster", "status", "--check", "--only", &areas]);
+            command.args(["--output", "json", "--data-dir"]);
+            let output = command.arg(stack.dir().join(identity)).output().unwrap();
+
+            let status: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
+            let found = &status["check"]["areas"];
+            let agrees = expected
+                .iter()
+                .all(|(area, state)| found[*area]["state"] == *state);
+            agrees.then_some(output.status.code())
+        });
+        assert_eq!(code, Some(i32::from(!passes)));
+    }
+}
+
 pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
     let text = std::fs::read_to_string(stack.dir().join(file)).unwrap();
     let settings: toml::Table = text.parse().unwrap();
@@ -96,10 +118,13 @@ fn a_process_that_cannot_do_its_job_is_named() {
     until_printed(&stack, "cluster status", "gateways: not healthy: edge (");
     until_printed(&stack, &format!("doctor {config}"), "fail  process");
     until_all_agree(&stack, &console, false);
+    until_checked(&stack, &[("routes", "bad"), ("backups", "bad")]);
     drop(taken);
     until_printed(&stack, "route list", "in force");
     until_served(node, "/metrics", &["\nward_gateways_unhealthy 0"]);
     until_all_agree(&stack, &console, true);
+    let working = ["quorum", "seals", "gateways", "routes", "ledgers"];
+    until_checked(&stack, &working.map(|area| (area, "good")));
 
     signal("node-1", Signal::STOP);
     until_served(collector, "/ready", &[" 503 ", "the cluster"]);
