@@ -389,6 +389,7 @@ impl Health {
     /// What the KMS gets with the condition.
     pub(crate) fn host_report(&self) -> HostReport {
         HostReport {
+            ledger: self.ledger_status(),
             floating: self.floating_reports(),
             disks: self.disks(),
             devices_without_payloads: self.devices_without_payloads().to_vec(),

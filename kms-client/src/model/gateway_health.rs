@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use common::disk::DiskReport;
+use common::status::Status;
 use common::version::ProgramReport;
 use ward_proto::{DEVICES_WITHOUT_PAYLOADS_MAX, v1};
 
@@ -63,6 +64,8 @@ pub struct HostReport {
     pub floating: Vec<FloatingReport>,
     pub disks: Vec<DiskReport>,
     pub devices_without_payloads: Vec<String>,
+    /// Whether its ledger agrees with the cluster's anchor; `None` without an archive.
+    pub ledger: Option<Status>,
     pub program: Option<ProgramReport>,
     /// That of `firewall-rules --follow`, while it runs.
     pub rules_program: Option<ProgramReport>,
@@ -98,7 +101,15 @@ pub(crate) fn condition_to_wire(
         .iter()
         .take(DEVICES_WITHOUT_PAYLOADS_MAX);
 
+    let ledger = match host.ledger {
+        None => v1::LedgerState::NoArchive,
+        Some(Status::Good(_)) => v1::LedgerState::Anchored,
+        Some(Status::Bad { .. }) => v1::LedgerState::Diverged,
+        Some(Status::Unknown { .. }) => v1::LedgerState::Unconfirmed,
+    };
+
     v1::GatewayCondition {
+        ledger: ledger.into(),
         devices_without_payloads: without_payloads.cloned().collect(),
         floating: host.floating.iter().map(address).collect(),
         program: host.program.clone().map(Into::into),

@@ -146,6 +146,7 @@ mod tests {
             devices_without_payloads: Vec::new(),
             floating: Vec::new(),
             disks: Vec::new(),
+            ledger: 0,
             program: None,
             rules_program: None,
             ready: false,

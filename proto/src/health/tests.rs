@@ -55,6 +55,7 @@ fn report(age_ms: u64, ready: bool, faults: &[[&str; 2]]) -> GatewayHealth {
             archive_without_store: false,
             devices_without_payloads: Vec::new(),
             disks: Vec::new(),
+            ledger: 0,
             program: None,
             rules_program: None,
             floating: Vec::new(),
