@@ -1,12 +1,13 @@
 //! The commands by which one administrator might get a second identity after `ward harden`. The
-//! manual's page keys/harden.md lists them.
+//! manual's page keys/harden.md lists them. Also the spare identity of start/small-site.md.
 
 use std::process::{Command, Output};
 
 use serde_json::Value;
 
 use crate::harness::{Stack, WARD, refused, succeeded};
-use crate::typing::{assert_prints, assert_refused};
+use crate::nodes::Nodes;
+use crate::typing::{PseudoTerminal, assert_prints, assert_refused};
 
 #[test]
 #[ignore = "ci: real processes"]
@@ -29,6 +30,52 @@ fn no_command_gets_one_administrator_a_second_identity() {
     check_edge_invitation(&site);
     check_host_invitation(&site);
     check_alone(&site, &own, &spare);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_sole_administrator_accepts_the_risk_and_replaces_a_lost_key_with_the_spare() {
+    let site = Site(Stack::up(&["--nodes", "1"]));
+    let accept = "harden --sole-administrator --yes";
+    let invite = |by: &str, id: &str| {
+        let token = site.json(by, &format!("token add {id} --role administrator"));
+        assert_prints(site.enroll(&token, id), &[id]);
+    };
+    let is_accepted = || {
+        let status = site.json("safe", "cluster status");
+        let mut all = status["warnings"].as_array().unwrap().iter();
+        all.find(|it| it["id"] == "alone-policies").unwrap()["accepted"] == true
+    };
+    assert_refused(
+        &site.run("operator", accept),
+        "INVALID_ARGUMENT",
+        "exactly two",
+    );
+
+    invite("operator", "alice");
+    invite("operator", "safe");
+    site.json("alice", "identity revoke operator:operator --yes");
+    assert!(!is_accepted());
+    site.json("alice", accept);
+    assert!(is_accepted());
+
+    site.json("safe", "identity revoke operator:alice --yes");
+    assert!(!is_accepted());
+    invite("safe", "alice-2");
+    assert!(is_accepted());
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_terminal_shows_what_one_person_can_do_as_one_warning() {
+    let nodes = Nodes::of(1);
+    let Some(terminal) = PseudoTerminal::run(&nodes, "cluster status") else {
+        return;
+    };
+
+    let shown = terminal.finish(0);
+    assert_eq!(shown.matches("two-person rule").count(), 1, "{shown}");
+    assert_eq!(shown.matches("* One person can").count(), 9, "{shown}");
 }
 
 /// bob approves the invitation of dave, and alice tries to get it for her spare key.
