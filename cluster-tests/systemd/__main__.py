@@ -1,4 +1,4 @@
-"""Tests and measures a box under systemd. Needs root; see docs/reference/testing.md."""
+"""Tests boxes and the playbook under systemd. Needs root; see docs/reference/testing.md."""
 
 import argparse
 import os
@@ -10,9 +10,13 @@ from random import Random
 from faults import run_faults, run_upgrade
 from hospital import Bed, Hospital
 from hosts import debian_image
+from installation import Installation
+from managed import Site
 from measurements import run_idle, run_throughput
 from package import REPOSITORY, build_package
 from processes import Failure, confine, run
+from takeover import Takeover
+from trial import run_trial
 
 # Programs, and the Debian packages that have them.
 TOOLS = {
@@ -23,13 +27,24 @@ TOOLS = {
     "tc": "iproute2",
     "strip": "binutils",
 }
+PLAYBOOK_MODES = ("install", "takeover", "hosts")
+PLAYBOOK_TOOLS = {
+    "ansible-playbook": "ansible-core",
+    "ssh": "openssh-client",
+    "gpg": "gnupg",
+    "openssl": "openssl",
+    "storescu": "dcmtk",
+}
 
 
 def main() -> int:
     arguments = parse_arguments()
     if os.geteuid() != 0:
         raise Failure("run this as root")
-    if missing := [package for tool, package in TOOLS.items() if not shutil.which(tool)]:
+
+    has_playbook = arguments.mode in PLAYBOOK_MODES
+    tools = TOOLS | PLAYBOOK_TOOLS if has_playbook else TOOLS
+    if missing := [package for tool, package in tools.items() if not shutil.which(tool)]:
         raise Failure(f"programs are missing: apt-get install {' '.join(missing)}")
 
     cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "systemd"
@@ -37,12 +52,26 @@ def main() -> int:
     confine()
 
     try:
-        has_passed = run_mode(arguments, Hospital(arguments.program, image))
+        if has_playbook:
+            run_playbook_mode(arguments, Site(image))
+            has_passed = True
+        else:
+            has_passed = run_mode(arguments, Hospital(arguments.program, image))
     finally:
         save_logs(cache / f"logs-{arguments.mode}")
 
     print("passed" if has_passed else "FAILED")
     return 0 if has_passed else 1
+
+
+def run_playbook_mode(arguments: argparse.Namespace, site: Site) -> None:
+    if arguments.mode == "install":
+        Installation(site, arguments.program).run()
+    elif arguments.mode == "takeover":
+        former = build_package(arguments.former_program, arguments.former_commit)
+        Takeover(site, arguments.program, former).run()
+    else:
+        run_trial(site)
 
 
 def run_mode(arguments: argparse.Namespace, hospital: Hospital) -> bool:
@@ -67,11 +96,15 @@ def parse_arguments() -> argparse.Namespace:
     upgrade = modes.add_parser("upgrade", help="a box of a release gets the package")
     idle = modes.add_parser("idle", help="CPU, writes and processes of an idle box")
     throughput = modes.add_parser("throughput", help="two boxes in alternation")
+    install = modes.add_parser("install", help="the playbook sets up empty hosts")
+    takeover = modes.add_parser("takeover", help="it upgrades a release that was set up by hand")
+    modes.add_parser("hosts", help="boots empty hosts for your own trial, and waits")
 
-    for mode in (faults, upgrade, idle, throughput):
+    for mode in (faults, upgrade, idle, throughput, install, takeover):
         mode.add_argument("program", type=program, help="a build of ward")
+    for mode in (faults, upgrade, idle, throughput):
         mode.add_argument("--commit", help="of its units [default: the working tree]")
-    for mode in (upgrade, throughput):
+    for mode in (upgrade, throughput, takeover):
         mode.add_argument("former_program", type=program, help="an earlier build")
         mode.add_argument("former_commit", help="of that build's units")
 

@@ -11,7 +11,11 @@ from pathlib import Path
 from network import Namespace, Router, router_of
 from processes import CGROUPS, Failure, in_cgroup, remove_cgroup, run, start, wait_until
 
-PACKAGES = "systemd-sysv,dbus,nftables,iproute2,passwd"
+# The second line is for the playbook. These hosts reach no mirror of Debian.
+PACKAGES = (
+    "systemd-sysv,dbus,nftables,iproute2,passwd,"
+    "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,prometheus"
+)
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
 
@@ -101,6 +105,7 @@ class Host:
         self.namespace = Namespace(name)
         self._cgroup = CGROUPS / name
         self._boots = 0
+        self._nspawn_options: list[str] = []
 
         router.plug(self.namespace, address, name)
         self.path("/etc/hostname").write_text(f"{name}\n")
@@ -109,6 +114,7 @@ class Host:
             f"[Match]\nName=eth0\n[Network]\nAddress={address}/24\nGateway={router_of(address)}\n"
         )
         run("systemctl", "--root", self.disk.root, "enable", "systemd-networkd", "nftables")
+        run("systemctl", "--root", self.disk.root, "disable", "ssh", "keepalived", "prometheus")
 
     def path(self, path: str) -> Path:
         """Where this machine finds a file of the host."""
@@ -146,6 +152,7 @@ class Host:
             "--keep-unit",
             "--link-journal=no",
             "--resolv-conf=off",
+            *self._nspawn_options,
         )
 
         is_booted = "systemctl is-active multi-user.target"

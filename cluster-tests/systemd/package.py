@@ -37,6 +37,21 @@ def build_package(program: Path, commit: str | None) -> Path:
     return package
 
 
+def build_release(program: Path, revision: int = 1) -> Path:
+    """Returns a release folder of the working tree, signed with a key that ends with the run."""
+    keyring = Path("gnupg").absolute()
+    signer = "test@example.org"
+    with_key = ["env", f"GNUPGHOME={keyring}", f"WARD_SIGNING_KEY={signer}"]
+    if not keyring.exists():
+        keyring.mkdir(mode=0o700)
+        run(*with_key, "gpg", "--batch", "--passphrase=", "--quick-gen-key", signer, "rsa3072")
+
+    folder = Path(f"release-{revision}").absolute()
+    options = ["--program", str(program), "--revision", str(revision), "--out", str(folder)]
+    run(*with_key, REPOSITORY / "deploy/package/release", *options, timeout_seconds=1800)
+    return folder
+
+
 def _copy_units(source: Path, destination: Path) -> None:
     destination.mkdir(parents=True)
 

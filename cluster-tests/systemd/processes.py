@@ -12,6 +12,7 @@ from pathlib import Path
 CGROUPS = Path("/sys/fs/cgroup")
 # Set in the confined process.
 FOLDER_VARIABLE = "WARD_SYSTEMD_FOLDER"
+PARENT_VARIABLE = "WARD_SYSTEMD_PARENT"
 
 
 class Failure(Exception):
@@ -27,6 +28,13 @@ def run(*command: str | Path, stdin: str = "", timeout_seconds: int = 180) -> st
         line = " ".join(map(str, command))
         raise Failure(f"`{line}` has failed:\n{result.stdout}{result.stderr}")
     return result.stdout
+
+
+def require(condition: object, what: str) -> None:
+    """Prints a claim that holds, and ends the run at one that does not."""
+    if not condition:
+        raise Failure(f"not true: {what}")
+    print(f"ok: {what}")
 
 
 def start(log: Path, *command: str | Path) -> subprocess.Popen[bytes]:
@@ -93,7 +101,8 @@ def _run_confined() -> int:
     # Not in /tmp, which may be too small for the hosts' disks.
     with tempfile.TemporaryDirectory(prefix="ward-systemd-", dir="/var/tmp") as folder:
         command = [*in_cgroup(cgroup), "unshare", *namespaces, sys.executable, "-Bu", *sys.argv]
+        variables = {FOLDER_VARIABLE: folder, PARENT_VARIABLE: str(os.getpid())}
         try:
-            return subprocess.call(command, env={**os.environ, FOLDER_VARIABLE: folder})
+            return subprocess.call(command, env={**os.environ, **variables})
         finally:
             remove_cgroup(cgroup)

@@ -128,7 +128,7 @@ class Messages(Flow):
         while True:
             self._record_wait()
             stream.sendall(MESSAGE)
-            _read_message(stream)
+            read_message(stream)
             self._record_answer()
             time.sleep(0.05)
 
@@ -150,7 +150,7 @@ def serve(machine: Namespace, port: int, handler: Callable[[socket.socket], None
 
 def acknowledge(stream: socket.socket) -> None:
     while True:
-        _read_message(stream)
+        read_message(stream)
         stream.sendall(ACKNOWLEDGEMENT)
 
 
@@ -160,10 +160,11 @@ def in_background(work: Callable[[], None]) -> threading.Thread:
     return thread
 
 
-def _read_message(stream: socket.socket) -> None:
+def read_message(stream: socket.socket) -> bytes:
     message = b""
     while not message.endswith(END):
         part = stream.recv(4096)
         if not part:
             raise ConnectionResetError
         message += part
+    return message

@@ -1,0 +1,198 @@
+"""The playbook on empty hosts, and in what then happens to an installation."""
+
+import base64
+import json
+from pathlib import Path
+from typing import Any
+
+from deliveries import Monitor, Servers
+from hospital import DEVICES, LAB_PORT, SERVER
+from managed import AS_WARD, NODES, Site, changes, enrolment
+from package import build_release
+from processes import require, wait_until
+from provider import CLIENT_SECRET, start_provider
+from traffic import NAME, Capture
+
+EDGES = {"icu-a": "10.20.0.5", "icu-b": "10.20.0.6"}
+FLOATING = "10.20.0.4"
+ARCHIVE = "/srv/archive"
+NEW_CLUSTER = "--extra-vars=ward_new_cluster=true"
+AS_ALICE = "--extra-vars=" + json.dumps(
+    {
+        "ward_operator_host": "kms-2",
+        "ward_operator_user": "root",
+        "ward_operator_options": "--data-dir /root/alice",
+    }
+)
+
+
+class Installation:
+    """Three nodes that also run console, core, collector and Prometheus; two edges; a box."""
+
+    def __init__(self, site: Site, program: Path) -> None:
+        self._site = site
+        self._program = program
+        self._release = build_release(program)
+        Servers(site.server)
+
+        site.boot(NODES | EDGES)
+        site.assign("nodes", *NODES)
+        site.assign("console", "kms-1", **start_provider(site.server, NODES["kms-1"]))
+        site.assign("cores", "kms-2", ward_id="core-1", ward_archive_dir=ARCHIVE)
+        site.assign("collector", "kms-3")
+        site.assign("monitoring", "kms-3")
+        site.assign("edges", *EDGES, ward_group="icu", ward_floating=f"{FLOATING}/24")
+        site.variables.update(
+            ward_archive_keep_days=3650, ward_server_networks=[SERVER], ward_ports=[LAB_PORT]
+        )
+
+    def run(self) -> None:
+        self._install()
+        self._connect_device()
+        self._check_monitoring()
+        self._repeat()
+        self._check_secrets()
+        self._name_administrators()
+        self._lose_first_node()
+        self._add_box_after_harden()
+        self._upgrade_after_harden()
+        self._lose_all_nodes()
+
+    def _install(self) -> None:
+        output = self._play("unrequested", must_fail=True)
+        require("ward_new_cluster=true" in output, "a cluster is created only on request")
+
+        self._play("install", NEW_CLUSTER, "-vvv")
+        require(self._site.status()["failure_tolerance"] == 1, "three nodes vote")
+        require(any(Path("share/kms").rglob("*.wbk")), "the cluster has a backup")
+        require(any(Path("share/collector").glob("*.db")), "the collector has a backup")
+
+    def _connect_device(self) -> None:
+        site = self._site
+        route = f"--edge icu --listen {FLOATING}:{LAB_PORT} --from 10.20.0.64 --service lab"
+        site.ward(f"service add lab --protocol hl7 --upstream {SERVER}:{LAB_PORT}")
+        site.ward(f"route add mon-1 {route} --wait=120")
+
+        device = site.router.add_machine("mon-1", "10.20.0.64")
+        self._monitor = Monitor(device, (FLOATING, LAB_PORT))
+        self._monitor.wait_for_answers()
+
+        listing = f"{AS_WARD} --archive-dir {ARCHIVE} archive list"
+        wait_until("a message is archived", lambda: "mon-1" in site.hosts["kms-2"].shell(listing))
+        site.wait_until_well()
+
+    def _check_monitoring(self) -> None:
+        def query(path: str) -> Any:
+            command = f"curl --fail --silent http://127.0.0.1:9090/api/v1/{path}"
+            return json.loads(self._site.hosts["kms-3"].shell(command))["data"]
+
+        def health() -> list[str]:
+            targets = query("targets")["activeTargets"]
+            return [it["health"] for it in targets if it["labels"]["job"] == "ward"]
+
+        wait_until("seven targets are up", lambda: health() == ["up"] * 7, 2)
+        require(query("rules")["groups"], "Prometheus has seven targets up, and the rules")
+
+    def _repeat(self) -> None:
+        before = self._site.programs()
+        output = self._play("repeat")
+        require(changes(output) == 0, "a second run changes nothing")
+        require(self._site.programs() == before, "it restarts nothing")
+
+    def _check_secrets(self) -> None:
+        site = self._site
+        site.play("support", self._release, "support.yml")
+        support = Path("ward-support.txt").read_text()
+        parts = ("ward_cluster_healthy", "keep_days = 3650", "Started ward-gateway", "mon-1")
+        require(all(it in support for it in parts), "support.yml has metrics, settings, journals")
+
+        seal = site.hosts["kms-1"].path("/etc/ward/seal/root").read_bytes()
+        # All tokens begin alike.
+        token = site.ward("token add unused --role app")["token"][:6]
+        secrets = [seal.hex(), base64.b64encode(seal).decode(), token, "PRIVATE KEY", CLIENT_SECRET]
+        texts = {
+            "the file for support": support,
+            "the output with -vvv": Path("playbook-install.log").read_text(),
+            "the journals": "".join(it.shell("journalctl --all") for it in site.hosts.values()),
+        }
+        for name, text in texts.items():
+            found = [secret for secret in (*secrets, NAME.decode()) if secret in text]
+            require(not found, f"no seal, token, key or patient is in {name}")
+
+    def _name_administrators(self) -> None:
+        for name in ("alice", "bob", "carol"):
+            token = self._site.ward(f"token add {name} --role administrator")
+            self._site.hosts["kms-2"].shell(f"ward {enrolment(token)} --out /root/{name}")
+        self._ward("alice", "identity revoke operator:operator --yes")
+
+    def _lose_first_node(self) -> None:
+        site = self._site
+        cluster = site.status()["cluster_id"]
+        self._empty_node("kms-1")
+        wait_until("another node leads", lambda: site.status()["leader"] in (2, 3), 1)
+
+        output = self._play("empty-node", NEW_CLUSTER, "--limit=nodes", must_fail=True)
+        is_refused = "ward node remove 1" in output and changes(output) == 0
+        require(is_refused, "an emptied first node gets no new cluster")
+
+        self._ward("alice", "node remove 1 --yes")
+        self._play("replace-node", AS_ALICE, "--limit=kms-1,kms-2")
+        status = site.status()
+        has_joined = status["cluster_id"] == cluster and status["failure_tolerance"] == 1
+        require(has_joined, "after its removal it joins the same cluster")
+
+    def _add_box_after_harden(self) -> None:
+        site = self._site
+        self._ward("alice", "harden --yes")
+        site.boot({"box-1": "10.20.0.21"})
+        device = site.hosts["box-1"].plug_device("vent-1", "10.20.0.101")
+        site.assign("boxes", "box-1", ward_group="bed-1", ward_device_port="eth1")
+
+        options = (AS_ALICE, "--limit=kms-2,box-1")
+        output = self._play("unapproved", *options, must_fail=True)
+        require("APPROVAL_REQUIRED" in output, "after `harden` an invitation waits")
+
+        (request,) = json.loads(self._ward("bob", "approval list"))
+        self._ward("bob", f"approve {request['id']} --yes")
+        self._play("approved", *options)
+
+        route = f"route add vent-1 --edge bed-1 --service lab --from {DEVICES} --wait=60"
+        wait_until("the route is in force", lambda: self._ward("alice", route), 1)
+        uplink = Capture(site.router.namespace, "box-1")
+        Monitor(device, (SERVER, LAB_PORT)).wait_for_answers()
+        require(not uplink.frames, "the new box protects its device")
+
+    def _upgrade_after_harden(self) -> None:
+        self._release = build_release(self._program, revision=2)
+        self._play("upgrade")
+        require(self._site.runs(self._release), "an upgrade needs no administrator")
+
+        self._monitor.wait_for_answers()
+        self._site.wait_until_well()
+
+    def _lose_all_nodes(self) -> None:
+        site = self._site
+        for name in NODES:
+            self._empty_node(name)
+
+        output = self._play("empty-nodes", NEW_CLUSTER, must_fail=True)
+        is_refused = "but one has enrolled" in output and changes(output) == 0
+        require(is_refused, "emptied nodes get no new cluster while a host has an identity")
+
+        site.hosts["kms-1"].shell("systemctl stop ward-console; rm -r /var/lib/ward/console")
+        site.groups = {}
+        site.assign("nodes", "kms-1")
+        output = self._play("only-backups", NEW_CLUSTER, must_fail=True)
+        has_seal = site.hosts["kms-1"].path("/etc/ward/seal/root").exists()
+        require("kms has the backups" in output and not has_seal, "nor while there are backups")
+
+    def _empty_node(self, name: str) -> None:
+        script = "systemctl stop ward-node; rm -r /var/lib/ward/node/* /etc/ward/seal/root"
+        self._site.hosts[name].shell(script)
+
+    def _ward(self, person: str, arguments: str) -> str:
+        command = f"ward --output json --data-dir /root/{person} {arguments}"
+        return self._site.hosts["kms-2"].shell(command)
+
+    def _play(self, name: str, *options: str, must_fail: bool = False) -> str:
+        return self._site.play(name, self._release, "site.yml", *options, must_fail=must_fail)

@@ -1,0 +1,38 @@
+---
+# docs/operate/playbook.md explains these.
+ward_release: "{{ playbook_dir }}/.."
+ward_uid: 921
+ward_wait_seconds: 180
+ward_tolerated_faults: []
+
+ward_archive_keep_days:
+ward_archive_dir:
+ward_backup_share:
+ward_backup_mount: /mnt/ward-backups
+ward_server_networks: []
+ward_ports: []
+
+ward_group:
+ward_floating:
+ward_floating_mac: true
+ward_router_id: 87
+ward_device_port:
+ward_console_options:
+ward_files: []
+
+ward_node_settings: {}
+ward_gateway_settings: {}
+ward_collector_settings: {}
+
+ward_operator_host: "{{ groups.nodes[0] }}"
+ward_operator_user: ward
+ward_operator_options: --data-dir /var/lib/ward/node/operator
+
+ward_prometheus_config: /etc/prometheus/prometheus.yml
+ward_support_file: "{{ inventory_dir }}/ward-support.txt"
+ward_support_since: -24h
+
+# Decisions for one run, given with -e.
+ward_new_cluster: false
+ward_replace: ""
+ward_confirm: false

@@ -1,0 +1,319 @@
+"""Makes one service run with its settings and the installed program, and waits for its health.
+
+It prints a line for each change. What is due follows from the host's state and not from Ansible's
+handlers, which an interrupted run would lose. The playbook appends the call of `main`.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+PROGRAM = "/usr/bin/ward"
+WARD = ["runuser", "-u", "ward", "--", PROGRAM]
+GATEWAY_CONFIG = "/var/lib/ward/gateway/gateway.toml"
+# For each unit, the digests of the files with which it was last started or reloaded.
+RECORDS = Path("/var/lib/ward-playbook")
+# A process that fails soon after its start must not count as healthy.
+HEALTHY_CHECKS = 3
+
+
+class Failure(Exception):
+    """The playbook must stop at this host."""
+
+
+class Service:
+    """A unit that is restarted for any change."""
+
+    owner = "ward"
+
+    def __init__(self, name: str, request: dict[str, Any]) -> None:
+        self.name = name
+        self.request = request
+        self.unit = f"ward-{name}"
+        self.config = Path(f"/var/lib/ward/{name}/{name}.toml")
+        self.drop_in = Path(f"/etc/systemd/system/{self.unit}.service.d/playbook.conf")
+        self.has_changed = False
+
+    def apply(self) -> None:
+        self.write_drop_in()
+        self.write_settings()
+
+        if self.unit_property("UnitFileState") != "enabled":
+            run("systemctl", "enable", self.unit)
+            self.report("enabled")
+
+        record = RECORDS / f"{self.unit}.json"
+        former = json.loads(read(record) or "{}")
+        digests = self.digests()
+        if self.unit_property("ActiveState") == "active":
+            self.update({name for name in digests if digests[name] != former.get(name, "")})
+        else:
+            self.restart()
+        if digests != former:
+            write(record, json.dumps(digests))
+
+        self.wait("is not healthy", self.check_running, HEALTHY_CHECKS if self.has_changed else 1)
+
+    def write_drop_in(self) -> None:
+        text = "".join(drop_in_for(Path(folder)) for folder in self.request["folders"])
+        if text == read(self.drop_in):
+            return
+
+        # Only for a new setting. Later, a missing folder means that its disk is missing.
+        for folder in self.request["folders"]:
+            is_new = drop_in_for(Path(folder)) not in read(self.drop_in)
+            if is_new and self.name != "node" and not os.path.exists(folder):
+                os.mkdir(folder, 0o700)
+                shutil.chown(folder, "ward", "ward")
+
+        write(self.drop_in, text)
+        run("systemctl", "daemon-reload")
+        self.report(f"wrote {self.drop_in}")
+
+    def write_settings(self) -> None:
+        text = self.request["settings"]
+        former = read(self.config)
+        if not text or text == former:
+            return
+
+        # The next start would use a wrong file, so it gets its name only after the check.
+        candidate = self.config.with_name(f"new-{self.config.name}")
+        write(candidate, text, self.owner)
+        try:
+            self.check_settings(candidate)
+            if former:
+                now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+                write(Path(f"{self.config}.{now}"), former, self.owner)
+            candidate.replace(self.config)
+        finally:
+            candidate.unlink(missing_ok=True)
+        self.report(f"wrote {self.config}")
+
+    def digests(self) -> dict[str, str]:
+        return {
+            "settings": digest([self.config]),
+            "unit": digest([self.drop_in]),
+            "files": digest([Path(file) for file in self.request["files"]]),
+        }
+
+    def update(self, changed: set[str]) -> None:
+        if changed or self.is_program_replaced():
+            self.restart()
+
+    def restart(self) -> None:
+        # A gateway's start has no time limit, so `wait` watches it.
+        run("systemctl", "daemon-reload")
+        run("systemctl", "restart", "--no-block", self.unit)
+        self.report("restarted")
+
+    def check_settings(self, path: Path) -> None:
+        run(PROGRAM, self.name, "--config", str(path), "--check")
+
+    def check_running(self) -> None:
+        if self.unit_property("Job") or self.unit_property("ActiveState") != "active":
+            raise Failure("it has not started")
+        if self.is_program_replaced():
+            raise Failure(f"it runs another program than {PROGRAM}")
+        self.check_health()
+
+    def check_health(self) -> None:
+        if f"pid={self.unit_property('MainPID')}," not in run("ss", "-ltnp"):
+            raise Failure("it listens on no port")
+
+    def is_program_replaced(self) -> bool:
+        return os.readlink(f"/proc/{self.unit_property('MainPID')}/exe") != PROGRAM
+
+    def unit_property(self, name: str) -> str:
+        return run("systemctl", "show", "--value", f"--property={name}", self.unit).strip()
+
+    def wait(self, problem: str, check: Callable[[], None], times: int = 1) -> None:
+        """Waits until `check` has passed several times in a row."""
+        deadline = time.monotonic() + int(self.request["wait_seconds"])
+        passes = 0
+
+        while True:
+            try:
+                check()
+                passes += 1
+            except (Failure, OSError) as cause:
+                passes = 0
+                if time.monotonic() > deadline:
+                    raise Failure(f"{self.unit} {problem}: {cause}") from cause
+
+            if passes == times:
+                return
+            time.sleep(2)
+
+    def report(self, change: str) -> None:
+        self.has_changed = True
+        print(f"{self.unit}: {change}")
+
+
+class Node(Service):
+    """Is restarted only while the others have a quorum without it."""
+
+    def update(self, changed: set[str]) -> None:
+        if changed or self.is_program_replaced():
+            self.wait("was not restarted", self.check_others)
+            self.restart()
+
+    def check_others(self) -> None:
+        voters = [node for node in cluster_status()["nodes"] if node["voter"]]
+        others = [node for node in voters if not self.is_own(node)]
+        unhealthy = [node["address"] for node in others if not node["healthy"]]
+
+        if unhealthy and len(others) - len(unhealthy) <= len(voters) // 2:
+            raise Failure(f"the cluster would lose its quorum; first repair {', '.join(unhealthy)}")
+
+    def check_health(self) -> None:
+        own = [node for node in cluster_status()["nodes"] if self.is_own(node)]
+        if not any(node["healthy"] and node["voter"] for node in own):
+            raise Failure(f"`ward cluster status` shows it as no healthy voter: {json.dumps(own)}")
+
+    def is_own(self, node: dict[str, Any]) -> bool:
+        return node["address"] in self.request["addresses"]
+
+
+class Gateway(Service):
+    """Ends the devices' connections only where a reload or a handover cannot apply the change."""
+
+    def update(self, changed: set[str]) -> None:
+        differences = query_gateway("diff")
+        needs_restart = "unit" in changed or any(it["needs_restart"] for it in differences)
+        is_replaced = self.is_program_replaced()
+
+        if needs_restart or is_replaced:
+            # A core's data keys are only in its memory.
+            self.wait("was not restarted", self.check_lease)
+
+        # A handover would reset a core's connections too, and not apply the new unit.
+        if needs_restart or (is_replaced and query_gateway("status")["role"] == "core"):
+            self.restart()
+            return
+
+        if differences or "files" in changed:
+            query_gateway("reload")
+            self.report("reloaded")
+        if is_replaced:
+            run(PROGRAM, "gateway", "upgrade", "--config", GATEWAY_CONFIG)
+            self.report("handed over to the new program")
+
+    def check_lease(self) -> None:
+        if query_gateway("status")["lease_s"] == 0:
+            raise Failure("it does not reach the KMS")
+
+    def check_health(self) -> None:
+        # The gateway itself notices only after some seconds that this process has ended.
+        follower = Service("gateway-rules-follow", self.request)
+        if follower.unit_property("UnitFileState") == "enabled":
+            is_active = follower.unit_property("ActiveState") == "active"
+            if not is_active or follower.is_program_replaced():
+                raise Failure(f"{follower.unit} does not run the installed program")
+
+        check_gateway(self.request["tolerated_faults"])
+
+
+class Console(Service):
+    """Has options instead of settings, which only its start checks."""
+
+    def __init__(self, name: str, request: dict[str, Any]) -> None:
+        super().__init__(name, request)
+        self.config = Path("/etc/ward/console.env")
+
+    def check_settings(self, path: Path) -> None:
+        pass
+
+
+class Keepalived(Service):
+    """Is healthy once the gateway no longer reports NO_FAILOVER."""
+
+    owner = "root"
+
+    def __init__(self, name: str, request: dict[str, Any]) -> None:
+        super().__init__(name, request)
+        self.unit = "keepalived"
+        self.config = Path("/etc/keepalived/keepalived.conf")
+
+    def check_settings(self, path: Path) -> None:
+        run("keepalived", "--config-test", "--use-file", str(path))
+
+    def is_program_replaced(self) -> bool:
+        return False
+
+    def check_health(self) -> None:
+        check_gateway(self.request["tolerated_faults"])
+
+
+def check_gateway(tolerated: list[str]) -> None:
+    status = query_gateway("status")
+    faults = [it for it in status["faults"] if it["reason"] not in tolerated]
+    if faults:
+        raise Failure("; ".join(f"{it['reason']}: {it['sentence']}" for it in faults))
+    if status["lease_s"] == 0:
+        raise Failure("it does not reach the KMS")
+
+    is_excused = status["state"] == "not_ready" and status["faults"]
+    if status["state"] != "ready" and not is_excused:
+        raise Failure(f"its state is {status['state']}")
+
+
+def query_gateway(verb: str) -> Any:
+    return json.loads(run(PROGRAM, "--output=json", "gateway", verb, "--config", GATEWAY_CONFIG))
+
+
+def cluster_status() -> Any:
+    identity = "--data-dir=/var/lib/ward/node/tls"
+    return json.loads(run(*WARD, identity, "--output=json", "cluster", "status"))
+
+
+def drop_in_for(folder: Path) -> str:
+    """Orders a unit after a folder's mount. It does not require it: devices need no disk."""
+    paths = [str(path) for path in (folder, *folder.parents) if path.name]
+    mounts = run("systemd-escape", "--path", "--suffix=mount", *paths).strip()
+    return f'[Unit]\nAfter={mounts}\n[Service]\nReadWritePaths="-{folder}"\n'
+
+
+def digest(paths: list[Path]) -> str:
+    content = b"".join(path.read_bytes() for path in paths if path.exists())
+    return hashlib.sha256(content).hexdigest() if content else ""
+
+
+def read(path: Path) -> str:
+    return path.read_text() if path.exists() else ""
+
+
+def write(path: Path, text: str, owner: str = "root") -> None:
+    """Writes with the owner's rights, so that no link in its folder leads root elsewhere."""
+    mask = "022" if owner == "root" else "077"
+    script = f'umask {mask}; mkdir -p "$1"; cat > "$0.tmp"; sync "$0.tmp"; mv "$0.tmp" "$0"'
+    run("runuser", "-u", owner, "--", "sh", "-ec", script, str(path), str(path.parent), stdin=text)
+
+
+def run(*command: str, stdin: str = "") -> str:
+    result = subprocess.run(
+        command, input=stdin, capture_output=True, text=True, cwd="/", check=False
+    )
+    if result.returncode != 0:
+        raise Failure(f"`{' '.join(command)}` has failed:\n{result.stdout}{result.stderr}")
+    return result.stdout
+
+
+def main(request: str) -> None:
+    name = sys.argv[1]
+    kinds = {"node": Node, "gateway": Gateway, "console": Console, "keepalived": Keepalived}
+    service = kinds.get(name, Service)(name, json.loads(request))
+
+    try:
+        service.apply()
+    except (Failure, OSError) as failure:
+        advice = f"See `journalctl -u {service.unit}`, correct that, and run the playbook again."
+        sys.exit(f"{failure}\n{advice}")

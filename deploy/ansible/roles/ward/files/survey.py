@@ -1,0 +1,118 @@
+"""Prints as JSON what a host has of Ward. It changes nothing, and reads no secret."""
+
+from __future__ import annotations
+
+import json
+import os
+import platform
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+STATE = Path("/var/lib/ward")
+UNITS = Path("/etc/systemd/system")
+AS_WARD = ["runuser", "-u", "ward", "--"]
+# An enrolment writes these last.
+IDENTITIES = {
+    "node": "node/identity.toml",
+    "gateway": "gateway/cert.pem",
+    "collector": "collector/cert.pem",
+    "console": "console/cert.pem",
+}
+PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs"]
+
+
+def main(share: str) -> None:
+    configs = {name: STATE / name / f"{name}.toml" for name in ("node", "gateway", "collector")}
+    settings = {name: path.read_text() for name, path in configs.items() if path.exists()}
+
+    enrolled = [name for name, path in IDENTITIES.items() if (STATE / path).exists()]
+    if "gateway" in enrolled and is_unfinished_box(settings.get("gateway", "")):
+        enrolled.remove("gateway")
+
+    unpackaged = [Path("/usr/local/bin/ward"), *(UNITS / f"ward-{it}.service" for it in enrolled)]
+    survey = {
+        **package(),
+        "settings": settings,
+        "enrolled": enrolled,
+        "cluster": cluster() if "node" in enrolled else None,
+        "unpackaged": [str(path) for path in unpackaged if path.is_file()],
+        "programs": [name for name in PROGRAMS if shutil.which(name)],
+        "interfaces": interfaces(),
+        "has_bridge": Path("/sys/class/net/ward0").exists(),
+        "has_share": has_share(share),
+        "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
+    }
+    print(json.dumps(survey))
+
+
+def package() -> dict[str, str]:
+    if not shutil.which("apt-get"):
+        version = output("rpm", "--query", "--queryformat=%{VERSION}-%{RELEASE}", "ward")
+        return {"format": "rpm", "architecture": platform.machine(), "version": version}
+
+    line = output("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Version}", "ward")
+    state, _, version = line.partition(" ")
+    if state in ("not-installed", "config-files"):
+        version = ""
+    elif state != "installed":
+        # Equal to no release, so that an interrupted installation is repeated.
+        version = line
+
+    architecture = output("dpkg", "--print-architecture")
+    return {"format": "deb", "architecture": architecture, "version": version}
+
+
+def is_unfinished_box(settings: str) -> bool:
+    """`ward enroll --inline` enables the units after it has stored the certificate."""
+    is_enabled = (UNITS / "multi-user.target.wants/ward-gateway.service").is_symlink()
+    has_run = Path("/sys/class/net/ward0").exists()
+    return "[inline]" in settings.splitlines() and not is_enabled and not has_run
+
+
+def cluster() -> dict[str, Any] | None:
+    identity = f"--data-dir={STATE}/node/tls"
+    answer = output(*AS_WARD, "ward", identity, "--output=json", "cluster", "status")
+    if not answer:
+        return None
+
+    status = json.loads(answer)
+    return {
+        "id": status["cluster_id"],
+        "nodes": {node["address"]: node["id"] for node in status["nodes"]},
+        "gateways": [gateway["id"] for gateway in status["gateways"]],
+    }
+
+
+def interfaces() -> dict[str, str]:
+    """The interface of each IPv4 address."""
+    links = json.loads(output("ip", "-json", "-4", "address") or "[]")
+    return {it["local"]: link["ifname"] for link in links for it in link.get("addr_info", [])}
+
+
+def has_share(share: str) -> bool:
+    folders = [os.path.join(share, name) for name in ("kms", "collector", "upgrades")]
+    is_mounted = succeeds("mountpoint", share)
+    return is_mounted and all(succeeds(*AS_WARD, "test", "-w", folder) for folder in folders)
+
+
+def succeeds(*command: str) -> bool:
+    return run(*command).returncode == 0
+
+
+def output(*command: str) -> str:
+    """Empty if the command fails."""
+    result = run(*command)
+    return result.stdout.strip() if result.returncode == 0 else ""
+
+
+def run(*command: str) -> subprocess.CompletedProcess[str]:
+    # A share whose server is away makes commands hang.
+    limited = ["timeout", "--signal=KILL", "60", *command]
+    return subprocess.run(limited, capture_output=True, text=True, cwd="/", check=False)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

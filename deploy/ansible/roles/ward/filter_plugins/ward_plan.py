@@ -1,0 +1,382 @@
+"""Compares one host with the inventory. It runs on the control machine, and does no I/O.
+
+The inventory is laid over the settings that the host has, or over those that a new one needs.
+So whatever was written by hand stays, unless the inventory names it.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import json
+import math
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import tomllib
+
+Table = Mapping[str, Any]
+
+STATE = "/var/lib/ward"
+HEADER = "# Written by Ward's playbook, which resets the keys that the inventory names.\n"
+GATEWAY_GROUPS = {"cores", "edges", "boxes"}
+# Programs, and the Debian packages that have them.
+BOX_PROGRAMS = {"nft": "nftables", "tc": "iproute2"}
+PAIR_PROGRAMS = {**BOX_PROGRAMS, "keepalived": "keepalived", "curl": "curl"}
+SHARE_PROGRAMS = {"nfs": {"mount.nfs": "nfs-common"}, "cifs": {"mount.cifs": "cifs-utils"}}
+
+FOLDER_KEYS = ("data_dir", "state_dir", "archive.dir", "backup.folder")
+# Without these, messages are lost or devices are cut off.
+GUARDED_KEYS = (*FOLDER_KEYS, "archive.mode", "inline.device_port", "seal.file.path")
+
+
+class Plan:
+    """The settings of a host's services, what changes, and what forbids that."""
+
+    def __init__(self, found: Table, options: Table, site: Table) -> None:
+        self.found = found
+        self.options = options
+        self.site = site
+        self.host = site["hosts"][options["name"]]
+        self.groups = set(self.host["groups"])
+
+        self.services: dict[str, dict[str, Any]] = {}
+        self.changes: list[str] = []
+        self.problems = list(self._inventory_problems())
+        self.packages: list[str] = []
+        self.pair: Table = {}
+
+    def add_all(self) -> None:
+        self._add_packages()
+        if "nodes" in self.groups:
+            self._add_node()
+        if "collector" in self.groups:
+            self._add_collector()
+        if "cores" in self.groups:
+            self._add_core()
+        if self.groups & {"edges", "boxes"}:
+            self._add_edge()
+        if "console" in self.groups:
+            self._add_console()
+
+        self.changes += [f"{name}: enrol" for name in self.services if self._is_new(name)]
+
+    def _inventory_problems(self) -> Iterator[str]:
+        options = self.options
+        if len(self.groups & GATEWAY_GROUPS) > 1:
+            yield "A host runs one gateway: put it into only one of cores, edges and boxes."
+        if self.groups != {"boxes"} and not _is_ipv4(self.host["address"]):
+            yield "Set ansible_host or ward_address to the host's IPv4 address."
+        for path in self.found["unpackaged"]:
+            yield f"{path} would hide the package's file: move it away."
+
+        share = options["backup_share"]
+        is_described = isinstance(share, dict) and {"source", "type"} <= set(share)
+        if self.groups & {"nodes", "collector"} and not is_described and share != "mounted":
+            yield "Set ward_backup_share to the `source` and `type` of a share, or to `mounted`."
+
+        has_retention = re.fullmatch(r"forever|[1-9]\d*", str(options["keep_days"]))
+        if "cores" in self.groups and not has_retention:
+            yield "Set ward_archive_keep_days to a number of days, or to `forever`."
+        for name in ("ports", "server_networks"):
+            if not isinstance(options[name], list):
+                yield f"Write ward_{name} as a list, in brackets."
+
+        if "boxes" in self.groups and self._is_new("gateway") and not options["device_port"]:
+            yield "Set ward_device_port to the port of the device's cable, such as eth1."
+        if "console" in self.groups and self._is_new("console") and not options["console_options"]:
+            yield "Set ward_console_options: see docs/operate/playbook.md."
+
+        if floating := options["floating"]:
+            address, _, prefix = floating.partition("/")
+            if not _is_ipv4(address) or not prefix.isdigit():
+                yield "Write ward_floating with the length of its network, such as 10.20.0.10/24."
+            if self._is_new("gateway") and not options["group"]:
+                yield "Give the edges of one floating address the same ward_group."
+
+    def _add_packages(self) -> None:
+        if self.found["version"] != self.options["version"]:
+            former = self.found["version"] or "none"
+            self.changes.append(f"package: {former} -> {self.options['version']}")
+
+        needed: dict[str, str] = {}
+        share = self.options["backup_share"]
+        if "boxes" in self.groups:
+            needed.update(BOX_PROGRAMS)
+        if self.options["floating"]:
+            needed.update(PAIR_PROGRAMS)
+        if self.groups & {"nodes", "collector"} and share != "mounted":
+            needed.update(SHARE_PROGRAMS.get(share["type"].rstrip("4"), {}))
+
+        missing = [program for program in needed if program not in self.found["programs"]]
+        self.packages = [needed[program] for program in missing]
+        if missing and self.found["format"] != "deb":
+            self.problems.append(f"Install these programs: {', '.join(missing)}.")
+
+    def _add_node(self) -> None:
+        address = self.host["address"]
+        members = (self.site["cluster"] or {}).get("nodes", {})
+        for member, number in members.items():
+            if self._is_new("node") and member.startswith(f"{address}:"):
+                self.problems.append(
+                    f"This host was node-{number}, and {STATE}/node has no identity. Mount its "
+                    f"disk. If that is lost, run `ward node remove {number}`, then the playbook."
+                )
+
+        managed: dict[str, Any] = {}
+        if "store" not in merge(self._present("node"), self.options["node"]).get("backup", {}):
+            managed["backup"] = {"folder": f"{self.options['backup_mount']}/kms"}
+        if self.host["metrics"]:
+            managed["listen"] = {"ops": f"{self.host['metrics']}:7103"}
+
+        settings = self._add_settings("node", {}, managed)
+        addresses = merge(settings.get("listen", {}), settings.get("advertise", {}))
+        self.services["node"].update(
+            invite=["--role", "node"],
+            enroll=["--host", address, "--seal", "/etc/ward/seal/root"],
+            addresses=list(addresses.values()),
+        )
+
+    def _add_collector(self) -> None:
+        address = f"{self.host['address']}:7300"
+        initial = {"listen": address, "ops": {"listen": "127.0.0.1:7303"}}
+        settings = self._add_settings("collector", initial, self._ops(7303))
+
+        self.services["collector"].update(
+            invite=["collector", "--role", "app"],
+            enroll=["--role", "app"],
+            register=[address, "--audit"] if "siem" in settings else [address],
+            data_dir=settings.get("data_dir", f"{STATE}/collector"),
+        )
+
+    def _add_console(self) -> None:
+        options = " ".join((self.options["console_options"] or "").split())
+        self.services["console"] = {
+            "text": f"OPTIONS={_toml_value(options)}\n" if options else "",
+            "folders": [],
+            "invite": [f"console-{self.host['id']}", "--role", "viewer"],
+            "enroll": [],
+        }
+
+    def _add_core(self) -> None:
+        initial = {
+            "tunnel": {"listen": f"{self.host['address']}:7200"},
+            "archive": {"mode": "on", "dir": f"{STATE}/gateway/archive"},
+        }
+
+        days = self.options["keep_days"]
+        archive = {"keep_days": None if days == "forever" else int(days)}
+        if self.options["archive_dir"]:
+            archive["dir"] = self.options["archive_dir"]
+
+        bounds = self._bounds("connect", self.options["server_networks"])
+        self._add_gateway("core", initial, {"archive": archive, **bounds})
+
+    def _add_edge(self) -> None:
+        present = self._present("gateway")
+        is_box = "boxes" in self.groups
+        if present and is_box != ("inline" in present):
+            self.problems.append(f"Move this host to the group {'edges' if is_box else 'boxes'}.")
+
+        # A core that the file has stays as it is, with its priority and its host name.
+        cores = {core["id"]: core for core in present.get("core", [])}
+        for host in self._hosts_in("cores"):
+            cores.setdefault(host["id"], {"id": host["id"], "address": f"{host['address']}:7200"})
+        managed: dict[str, Any] = {"core": list(cores.values())}
+
+        listen = present.get("bounds", {}).get("listen", [])
+        if self.options["floating"]:
+            floating = self._add_pair()
+            managed["floating"] = list(dict.fromkeys([*present.get("floating", []), floating]))
+            listen = list(dict.fromkeys([*listen, floating]))
+
+        port = self.options["device_port"]
+        if is_box and port:
+            managed["inline"] = {"bridge": "ward0", "device_port": port}
+        # A box listens at the addresses of the servers.
+        listen = self.options["server_networks"] if is_box else listen or [self.host["address"]]
+        self._add_gateway("edge", {}, {**managed, **self._bounds("listen", listen)})
+
+        service = self.services["gateway"]
+        if is_box:
+            service["enroll"] += ["--inline", port, "--yes"]
+        if is_box or self.options["group"]:
+            service["invite"] += ["--group", self.options["group"] or self.host["id"]]
+
+    def _add_pair(self) -> str:
+        """Finds the values for keepalived, and returns the floating address."""
+        floating = ipaddress.IPv4Interface(self.options["floating"])
+        pair = [it for it in self._hosts_in("edges") if it["floating"] == self.host["floating"]]
+        self.pair = {
+            "floating": str(floating),
+            "interface": self.found["interfaces"].get(self.host["address"]),
+            "peers": [host["address"] for host in pair if host != self.host],
+        }
+
+        own = ipaddress.IPv4Address(self.host["address"])
+        if not self.pair["interface"] or own not in floating.network or own == floating.ip:
+            self.problems.append(f"Set ward_address to this host's own in {floating.network}.")
+        if not self.pair["peers"]:
+            self.problems.append(f"Give a second edge the ward_floating {floating}.")
+        return str(floating.ip)
+
+    def _add_gateway(self, role: str, initial: Table, managed: Table) -> None:
+        identity = self.host["id"]
+        common = {
+            "id": identity,
+            "role": role,
+            "identity_dir": f"{STATE}/gateway",
+            "state_dir": f"{STATE}/gateway/state",
+            "ops": {"listen": "127.0.0.1:7203"},
+        }
+
+        reporting = self._ops(7203)
+        if reporting and ("floating" in managed or "floating" in self._present("gateway")):
+            # keepalived checks it on loopback.
+            reporting["ops"] = {"listen": "0.0.0.0:7203", "any_address": True}
+        for host in self._hosts_in("collector"):
+            reporting["collector"] = {"address": f"{host['address']}:7300"}
+
+        settings = self._add_settings("gateway", {**common, **initial}, {**managed, **reporting})
+        self.services["gateway"].update(invite=[identity, "--role", role], enroll=["--role", role])
+        self.problems += self._gateway_problems(role, settings)
+
+    def _gateway_problems(self, role: str, settings: Table) -> Iterator[str]:
+        identity = self.host["id"]
+        name = self.options["name"]
+        if (settings["id"], settings["role"]) != (identity, role):
+            yield f"This is the {settings['role']} {settings['id']}: correct its group or ward_id."
+        if not self._is_new("gateway"):
+            return
+
+        if len(settings.get("bounds", {})) < 2:
+            yield "Set ward_server_networks and ward_ports: without them no route is applied."
+
+        is_known = identity in (self.site["cluster"] or {}).get("gateways", [])
+        if is_known and name not in self.options["replace"]:
+            yield (
+                f"The cluster knows {identity}, but this host lacks its identity. Mount its disk. "
+                f"To replace it, read docs/operate/playbook.md, and add -e ward_replace={name}."
+            )
+
+    def _add_settings(self, service: str, initial: Table, managed: Table) -> Table:
+        present = self._present(service)
+        settings = merge(merge(present or initial, managed), self.options[service])
+        before = dict(_flatten(present))
+        after = dict(_flatten(settings))
+
+        for key in sorted({*before, *after}) if not self._is_new(service) else []:
+            self._add_change(service, key, before.get(key), after.get(key))
+
+        folders = [after[key] for key in FOLDER_KEYS if key in after]
+        self.services[service] = {
+            # A file that needs no change retains its comments.
+            "text": "" if settings == present else HEADER + to_toml(settings),
+            "folders": [it for it in folders if not f"{it}/".startswith(f"{STATE}/{service}/")],
+        }
+        return settings
+
+    def _add_change(self, service: str, key: str, before: Any, after: Any) -> None:
+        if before == after:
+            return
+
+        change = f"{service}.toml, {key}: {json.dumps(before)} -> {json.dumps(after)}"
+        self.changes.append(change)
+        if _is_dangerous(key, before, after) and not self.options["is_confirmed"]:
+            self.problems.append(
+                f"{change} can lose data or cut devices off. "
+                "Correct the inventory, or add -e ward_confirm=true."
+            )
+
+    def _bounds(self, key: str, networks: list[str]) -> Table:
+        ports = [str(port) for port in self.options["ports"]]
+        return {"bounds": {key: networks, "ports": ports}} if networks and ports else {}
+
+    def _ops(self, port: int) -> dict[str, Any]:
+        address = self.host["metrics"]
+        return {"ops": {"listen": f"{address}:{port}"}} if address else {}
+
+    def _hosts_in(self, group: str) -> list[Table]:
+        return [host for host in self.site["hosts"].values() if group in host["groups"]]
+
+    def _present(self, service: str) -> Table:
+        return tomllib.loads(self.found["settings"].get(service, ""))
+
+    def _is_new(self, service: str) -> bool:
+        return service not in self.found["enrolled"]
+
+
+def plan(found: Table, options: Table, site: Table) -> Table:
+    """Takes the output of files/survey.py, `ward_options`, and the result of `ward_site`."""
+    result = Plan(found, options, site)
+    if not result.problems:
+        result.add_all()
+
+    names = ("services", "changes", "problems", "packages", "pair")
+    return {name: getattr(result, name) for name in names}
+
+
+def merge(lower: Table, upper: Table) -> Table:
+    """Merges tables, and replaces all other values. `None` removes a key."""
+    merged = dict(lower)
+    for key, value in upper.items():
+        if value is None:
+            merged.pop(key, None)
+        elif isinstance(value, Mapping):
+            merged[key] = merge(merged.get(key, {}), value)
+        else:
+            merged[key] = value
+    return merged
+
+
+def to_toml(table: Table, prefix: str = "") -> str:
+    values = ""
+    tables = ""
+
+    for name, value in table.items():
+        key = name if re.fullmatch(r"[A-Za-z0-9_-]+", name) else _toml_value(name)
+        path = prefix + key
+        if isinstance(value, Mapping):
+            tables += f"\n[{path}]\n{to_toml(value, path + '.')}"
+        elif isinstance(value, list) and value and isinstance(value[0], Mapping):
+            tables += "".join(f"\n[[{path}]]\n{to_toml(item, path + '.')}" for item in value)
+        else:
+            values += f"{key} = {_toml_value(value)}\n"
+
+    return values + tables
+
+
+def _toml_value(value: Any) -> str:
+    # TOML writes texts, numbers, booleans and lists of them as JSON does.
+    return json.dumps(value, ensure_ascii=False)
+
+
+def _flatten(table: Table, prefix: str = "") -> Iterator[tuple[str, Any]]:
+    for key, value in table.items():
+        if isinstance(value, Mapping):
+            yield from _flatten(value, f"{prefix}{key}.")
+        else:
+            yield prefix + key, value
+
+
+def _is_dangerous(key: str, before: Any, after: Any) -> bool:
+    if key == "archive.keep_days":
+        return bool((after or math.inf) < (before or math.inf))
+    if isinstance(before, list):
+        return any(item not in (after or []) for item in before)
+    return key in GUARDED_KEYS and before is not None
+
+
+def _is_ipv4(text: str) -> bool:
+    try:
+        ipaddress.IPv4Address(text)
+    except ValueError:
+        return False
+    return True
+
+
+class FilterModule:
+    """Ansible finds filters by this name."""
+
+    def filters(self) -> Table:
+        return {"ward_plan": plan}

@@ -1,0 +1,154 @@
+"""Filters about the whole installation. They run on the control machine, and do no I/O."""
+
+from __future__ import annotations
+
+import ipaddress
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import tomllib
+
+Table = Mapping[str, Any]
+
+GROUPS = ("nodes", "collector", "cores", "edges", "boxes", "console")
+METRICS_PORTS = {"nodes": 7103, "cores": 7203, "edges": 7203, "boxes": 7203, "collector": 7303}
+
+
+def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) -> Table:
+    """What the plan of each host needs to know of the others, and what forbids the run."""
+    hosts = _hosts(hostvars, groups)
+    results = {name: hostvars[name].get("ward_survey", {}) for name in hosts}
+    surveys = {name: json.loads(it["stdout"]) for name, it in results.items() if it.get("rc") == 0}
+    skipped = [name for name in hosts if name not in surveys]
+
+    nodes = [name for name in groups.get("nodes", []) if name in surveys]
+    members = [name for name in nodes if "node" in surveys[name]["enrolled"]]
+    answering = [name for name in members if surveys[name]["cluster"]]
+    member = next(iter(answering + members + nodes), None)
+
+    problems = [
+        f"{name} does not answer. Repair it, or leave it out with --limit 'all:!{name}'."
+        for name in skipped
+        if name in selected and hosts[name]["groups"] != ["boxes"]
+    ]
+    if len(groups.get("collector", [])) > 1:
+        problems.append("The group `collector` may have only one host.")
+    if len({surveys[name]["cluster"]["id"] for name in answering}) > 1:
+        problems.append("The nodes belong to different clusters. Correct the group `nodes`.")
+    if not nodes:
+        problems.append("This run has no host of the group `nodes`. Add it to any --limit.")
+    elif not members:
+        problems += _problems_of_new_cluster(surveys, skipped, may_create)
+
+    return {
+        "hosts": hosts,
+        "skipped": skipped,
+        "problems": problems,
+        "is_new": not members,
+        "member": member,
+        "cluster": surveys[answering[0]]["cluster"] if answering else None,
+        "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
+    }
+
+
+def _problems_of_new_cluster(surveys: Table, skipped: list[str], may_create: bool) -> list[str]:
+    """Empty nodes may have lost their disks, and a new cluster has none of the former keys."""
+    restore = "Mount the nodes' disks, or restore the cluster: docs/operate/recovery.md."
+
+    if enrolled := [name for name, survey in surveys.items() if survey["enrolled"]]:
+        return [f"No node has a cluster, but one has enrolled {', '.join(enrolled)}. {restore}"]
+    if not may_create:
+        return [f"No node has a cluster. {restore} To create one, add -e ward_new_cluster=true."]
+    if skipped:
+        return [f"A new cluster needs an answer of every host, also of {', '.join(skipped)}."]
+    return []
+
+
+def _seal_file(survey: Table) -> str:
+    settings = tomllib.loads(survey["settings"].get("node", ""))
+    return str(settings.get("seal", {}).get("file", {}).get("path", ""))
+
+
+def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
+    hosts: dict[str, Table] = {}
+    members = {group: list(groups.get(group, [])) for group in GROUPS}
+
+    for name in dict.fromkeys(name for names in members.values() for name in names):
+        variables = hostvars[name]
+        address = variables.get("ward_address", variables.get("ansible_host", name))
+        # A box's address changes when its bed moves, and its device could read the metrics.
+        is_scraped = groups.get("monitoring") and name not in members["boxes"]
+
+        hosts[name] = {
+            "id": variables.get("ward_id", name),
+            "groups": [group for group in GROUPS if name in members[group]],
+            "address": address,
+            "metrics": variables.get("ward_metrics_address", address if is_scraped else None),
+            "floating": variables.get("ward_floating"),
+        }
+    return hosts
+
+
+def targets(hostvars: Table, groups: Table) -> list[Table]:
+    """Follows the inventory alone, so that a host that is off stays a target."""
+    return [
+        {"targets": [f"{host['metrics']}:{METRICS_PORTS[group]}"], "labels": {"host": name}}
+        for name, host in _hosts(hostvars, groups).items()
+        for group in host["groups"]
+        if host["metrics"] and group in METRICS_PORTS
+    ]
+
+
+def prometheus(present: Table) -> Table:
+    """Adds Ward's rules and job to the settings of Prometheus, unless they have them."""
+    rules = list(present.get("rule_files") or [])
+    if not any(path.endswith("ward.rules.yml") for path in rules):
+        rules.append("ward.rules.yml")
+
+    jobs = list(present.get("scrape_configs") or [])
+    if not any(job["job_name"].startswith("ward") for job in jobs):
+        jobs.append({"job_name": "ward", "file_sd_configs": [{"files": ["ward.targets.yml"]}]})
+
+    return {**present, "rule_files": rules, "scrape_configs": jobs}
+
+
+def keepalived(shipped: str, pair: Table, router_id: int, has_floating_mac: bool) -> str:
+    """Writes a host's own values into the keepalived.conf of the package."""
+    floating = ipaddress.IPv4Interface(pair["floating"])
+    peers = "".join(f"        {peer}\n" for peer in pair["peers"])
+    replacements = {
+        r"^\$INTERFACE=.*": f"$INTERFACE={pair['interface']}",
+        r"^\$ADDRESS=.*": f"$ADDRESS={floating.ip}",
+        r"^\$ROUTER_ID=.*": f"$ROUTER_ID={router_id}",
+        r"^\$MAC=.*": f"$MAC=00:00:5e:00:01:{router_id:02x}",
+        r"(?<=\$\{ADDRESS\}/)24": str(floating.network.prefixlen),
+        r"(^ +@.*\n)+": peers,
+    }
+    if not has_floating_mac:
+        replacements[r"^ +floating_mac\n"] = ""
+        replacements[r"^vrrp_script floating_mac \{\n( .*\n)+\}\n"] = ""
+
+    text = shipped
+    for pattern, replacement in replacements.items():
+        text, count = re.subn(pattern, replacement, text, flags=re.MULTILINE)
+        if count != 1:
+            raise ValueError(f"keepalived.conf lacks {pattern}: use the playbook of its release")
+    return text
+
+
+def is_backed_up(status: str) -> bool:
+    """Whether the JSON of `ward cluster status` shows a verified backup with every change."""
+    backups = json.loads(status or "{}").get("backups")
+    if not backups or backups["failure"]:
+        return False
+    return bool(backups["verified_through_ms"]) and backups["unsaved_changes"] == 0
+
+
+class FilterModule:
+    """Ansible finds filters by this name."""
+
+    def filters(self) -> Table:
+        functions = (site, targets, prometheus, keepalived, is_backed_up)
+        return {f"ward_{function.__name__}": function for function in functions}

@@ -1,0 +1,30 @@
+---
+ward_version: "{{ lookup('file', ward_release ~ '/VERSION') }}"
+ward_as_service: runuser -u ward -- /usr/bin/ward --output json
+ward_as_operator: ward --output json {{ ward_operator_options }}
+# A node's own identity needs no person, and works after `ward harden`.
+ward_cluster_status: "{{ ward_as_service }} --data-dir /var/lib/ward/node/tls cluster status"
+
+ward_home: /var/lib/ward/{{ ward_service }}
+ward_seal_file: /etc/ward/seal/root
+ward_writes_backups: "{{ 'nodes' in group_names or 'collector' in group_names }}"
+
+# What filter_plugins/ward_plan.py needs of the inventory.
+ward_options:
+  name: "{{ inventory_hostname }}"
+  version: "{{ ward_version }}"
+  keep_days: "{{ ward_archive_keep_days }}"
+  archive_dir: "{{ ward_archive_dir }}"
+  backup_share: "{{ ward_backup_share }}"
+  backup_mount: "{{ ward_backup_mount }}"
+  server_networks: "{{ ward_server_networks }}"
+  ports: "{{ ward_ports }}"
+  group: "{{ ward_group }}"
+  floating: "{{ ward_floating }}"
+  device_port: "{{ ward_device_port }}"
+  console_options: "{{ ward_console_options }}"
+  node: "{{ ward_node_settings }}"
+  gateway: "{{ ward_gateway_settings }}"
+  collector: "{{ ward_collector_settings }}"
+  replace: "{{ ward_replace.split(',') }}"
+  is_confirmed: "{{ ward_confirm | bool }}"

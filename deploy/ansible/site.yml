@@ -1,0 +1,105 @@
+---
+# Installs, changes and upgrades Ward: see docs/start/install.md. Every run starts from what it
+# finds on the hosts, so an interrupted one is simply repeated.
+
+# A box that is switched off does not stop the run.
+- name: Survey the hosts
+  hosts: nodes:collector:cores:edges:boxes:console
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import survey.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: survey}
+
+- name: Plan and prepare
+  hosts: nodes:collector:cores:edges:boxes:console
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import prepare.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: prepare}
+
+- name: Nodes
+  hosts: nodes
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: node}
+
+# Before the gateways, since an older collector discards events that it does not know.
+- name: Collector
+  hosts: collector
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: collector}
+
+- name: Core gateways
+  hosts: cores
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: gateway}
+
+- name: Edge gateways
+  hosts: edges
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: gateway}
+
+- name: Boxes
+  hosts: boxes
+  serial: "{{ ward_box_batches | default([1, '10%', '25%']) }}"
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: gateway}
+
+- name: Console
+  hosts: console
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: console}
+
+- name: Prometheus
+  hosts: monitoring
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import prometheus.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: prometheus}
+
+- name: Result
+  hosts: nodes
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import result.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: result}
