@@ -10,6 +10,7 @@ use common::reason::Reason;
 use inventory::containment::action;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, Device};
+use segments::care::OrderGuard;
 
 /// Relaxes the containment (quarantine) of the device `id` to the level `to`. The level `None` ends
 /// the containment; any other is ordered for the same incident case as before.
@@ -99,24 +100,48 @@ pub(super) async fn restore_replaced(
         .map(|detail| detail.history)
         .unwrap_or_default();
 
+    // The answer may have a later order, whose addresses are stored by whoever gave it.
+    let mut in_force = (answer.containment.level == own).then(|| answer.clone());
+    let overwritten = replaced(&history, seen, own);
+
     let mut message = format!("another order for {id} came at the same moment");
-    if let Some(overwritten) = replaced(&history, seen, own) {
-        let order = ContainOrder {
-            level: overwritten.level,
-            services: overwritten.services.clone(),
-            case_id: Some(overwritten.case_id.clone()),
-        };
+    if let Some(overwritten) = overwritten {
         message += &format!(" ({} by {}), and ", action(overwritten), overwritten.by);
-        message += &match client.contain_device(id, &order).await {
-            Ok(_) => "was interrupted and given again".to_owned(),
-            Err(error) => format!("WAS ENDED, and giving it again failed: {error}"),
-        };
+        match Box::pin(repeat_order(client, id, overwritten)).await {
+            Ok(device) => {
+                in_force = Some(device);
+                message += "was interrupted and given again";
+            }
+            Err(error) => message += &format!("WAS ENDED, and giving it again failed: {error}"),
+        }
     } else {
         message += ", and may have been ended";
     }
 
+    // The caller's guard stores nothing after an error, and firewalls apply the order all the same.
+    if let Some(device) = &in_force {
+        let store = OrderGuard::store_after_conflict(client, device, overwritten);
+        for warning in Box::pin(store).await.0 {
+            message += &format!("; {warning}");
+        }
+    }
+
     message += &format!("; check `ward device show {id}` now");
     Err(Error::new(Reason::Conflict, message))
+}
+
+/// Does not wait for gateways, since routers soon read which addresses the order spares.
+async fn repeat_order(client: &Client, id: &str, former: &Containment) -> Result<Device, Error> {
+    let order = ContainOrder {
+        level: former.level,
+        services: former.services.clone(),
+        case_id: Some(former.case_id.clone()),
+    };
+
+    let report = client
+        .contain_device_waiting(id, &order, Duration::ZERO)
+        .await?;
+    Ok(report.device)
 }
 
 /// Finds somebody else's containment order that the caller has overwritten and should restore.

@@ -25,7 +25,7 @@ use super::read::Site;
 use super::review::spared_warning;
 use super::sightings::Sightings;
 use crate::document::{load_named, load_segments};
-use crate::limits::GUARD_ORDER_WAIT;
+use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_ORDER_WAIT};
 use crate::plan::{OrderDocuments, document_of};
 use crate::sources::single;
 
@@ -92,10 +92,48 @@ impl<'a> OrderGuard<'a> {
 
         if let Ok(decision) = decision {
             let device = device(&answer).clone();
-            let warnings = Box::pin(self.store(decision, &device)).await;
+            let stored = Box::pin(self.store(decision, &device)).await;
+            let warnings = stored.unwrap_or_else(|error| vec![error.message().to_owned()]);
             self.warnings.lock().await.extend(warnings);
         }
         Ok(answer)
+    }
+
+    /// Stores what the order of `device` spares, after it has collided with somebody else's.
+    /// It inherits the addresses of `interrupted`, an order that was overwritten by mistake.
+    pub async fn store_after_conflict(
+        client: &Client,
+        device: &Device,
+        interrupted: Option<&Containment>,
+    ) -> Warnings {
+        let ids = std::slice::from_ref(&device.id);
+        let guard = OrderGuard::new(client, ids, device.containment.level, &[]);
+
+        let mut attempts = 1;
+        loop {
+            let mut decision = match guard.read_in_time().await {
+                Ok(decision) => decision,
+                Err(error) => return unchecked(&error),
+            };
+            if decision.has_later_order(device) {
+                return Warnings::default();
+            }
+            if let Some(interrupted) = interrupted {
+                decision.inherit(device, interrupted);
+            }
+
+            let stored = Box::pin(guard.store(&decision, device)).await;
+            let error = match stored {
+                Ok(spared) => return Warnings::first_of([spared, decision.warnings].concat()),
+                Err(error) => error,
+            };
+
+            // The other person's guard writes the same document at about this time.
+            if error.reason() != Reason::Conflict || attempts >= GUARD_ATTEMPTS_MAX {
+                return Warnings(vec![error.message().to_owned()]);
+            }
+            attempts += 1;
+        }
     }
 
     /// Whether a device's order now spares an address; `None` if this has not changed its document.
@@ -129,11 +167,12 @@ impl<'a> OrderGuard<'a> {
     }
 
     async fn decision(&self) -> &Result<Decision, Error> {
-        let read = || async {
-            let decision = tokio::time::timeout(GUARD_ORDER_WAIT, Box::pin(self.read())).await;
-            decision.unwrap_or_else(|_| Err(Error::new(Reason::Deadline, "the cluster is slow")))
-        };
-        self.decision.get_or_init(read).await
+        self.decision.get_or_init(|| self.read_in_time()).await
+    }
+
+    async fn read_in_time(&self) -> Result<Decision, Error> {
+        let decision = tokio::time::timeout(GUARD_ORDER_WAIT, Box::pin(self.read())).await;
+        decision.unwrap_or_else(|_| Err(Error::new(Reason::Deadline, "the cluster is slow")))
     }
 
     async fn read(&self) -> Result<Decision, Error> {
@@ -180,7 +219,8 @@ impl<'a> OrderGuard<'a> {
         Ok(decision)
     }
 
-    async fn store(&self, decision: &Decision, device: &Device) -> Vec<String> {
+    /// Returns a warning for each spared address.
+    async fn store(&self, decision: &Decision, device: &Device) -> Result<Vec<String>, Error> {
         let id = &device.id;
         let stored = decision.documents.get(id);
         let former = document_of(&decision.documents, device);
@@ -196,7 +236,8 @@ impl<'a> OrderGuard<'a> {
             && let Err(error) = put(self.client, DocumentKind::Order, id, &document, revision).await
         {
             let others = Vec::from_iter(document.spared.into_values());
-            return vec![not_stored_warning(id, &others, &error)];
+            let warning = not_stored_warning(id, &others, &error);
+            return Err(Error::new(error.reason(), warning));
         }
 
         if !is_stored {
@@ -208,9 +249,8 @@ impl<'a> OrderGuard<'a> {
 
         let spared = document.spared.iter();
         let spared = spared.filter_map(|(text, other)| Some((text.parse().ok()?, other)));
-        spared
-            .map(|(address, other)| spared_warning(address, id, other))
-            .collect()
+        let warnings = spared.map(|(address, other)| spared_warning(address, id, other));
+        Ok(warnings.collect())
     }
 }
 
@@ -283,6 +323,27 @@ pub(super) fn decide(
 }
 
 impl Decision {
+    /// Whether the stored record belongs to an order that has replaced that of `device`.
+    fn has_later_order(&self, device: &Device) -> bool {
+        let order = &device.containment;
+
+        self.documents.get(&device.id).is_some_and(|stored| {
+            stored.value.epoch > order.epoch && stored.value.ordered_ms > order.ordered_ms
+        })
+    }
+
+    /// Lets the order of `device` continue the record of `interrupted`, as if no other order had
+    /// come between them.
+    pub(super) fn inherit(&mut self, device: &Device, interrupted: &Containment) {
+        let mut formerly = device.clone();
+        formerly.containment = interrupted.clone();
+
+        let has_record = document_of(&self.documents, &formerly).is_some();
+        if has_record && let Some(stored) = self.documents.get_mut(&device.id) {
+            stored.value.epoch = device.containment.epoch.saturating_sub(1);
+        }
+    }
+
     /// Builds the record that tells firewalls which addresses to spare, and which further ones to
     /// block, under the containment (quarantine) order of `device`. The record of an order that was
     /// replaced or repeated is continued.
