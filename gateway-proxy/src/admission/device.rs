@@ -148,17 +148,18 @@ impl DeviceAccess {
         let mut state = self.state();
         let containment = state.containment.as_ref().ok_or(DenyReason::NoLease)?;
         self.rule(containment, &target)?;
-        let is_observed = containment.level == ContainLevel::Observe;
         self.check_lease()?;
+
+        // The level `Observe` blocks nothing, but reports each flow. A plain-text fallback is the
+        // second admission of a flow that was reported at its first.
+        let is_observed = containment.level == ContainLevel::Observe && !target.plaintext;
 
         let stop = Arc::<StopSignal>::default();
         let id = state.next_id;
         state.next_id += 1;
 
-        // The level `Observe` blocks nothing, but reports each flow. A plain-text fallback is the
-        // second admission of a flow that was reported at its first.
         let service = target.service.clone();
-        if is_observed && !target.plaintext {
+        if is_observed {
             reporting::flow_observed(&self.device, &service);
         }
 
@@ -177,12 +178,21 @@ impl DeviceAccess {
         Ok(FlowGuard::new(Arc::clone(self), id, stop))
     }
 
+    /// Whether [`Self::admit`] would succeed now. No flow is registered or reported.
+    pub(super) fn would_admit(&self, target: &FlowTarget) -> bool {
+        self.permits(target) && self.check_lease().is_ok()
+    }
+
     /// Lets a flow that is in go past the tunnel as well, in plain text.
     pub(super) fn admit_plaintext(self: &Arc<Self>, id: u64) -> Result<FlowGuard, DenyReason> {
-        let target = self.state().flows.get(&id).map(|live| live.target.clone());
-        self.admit(FlowTarget {
+        self.admit(self.plaintext_target(id).ok_or(DenyReason::NoLease)?)
+    }
+
+    fn plaintext_target(&self, id: u64) -> Option<FlowTarget> {
+        let target = self.state().flows.get(&id)?.target.clone();
+        Some(FlowTarget {
             plaintext: true,
-            ..target.ok_or(DenyReason::NoLease)?
+            ..target
         })
     }
 
@@ -236,7 +246,7 @@ impl DeviceAccess {
             .as_ref()
             .map(|containment| containment.level);
         drop(state);
-        if level == Some(ContainLevel::Observe) {
+        if level == Some(ContainLevel::Observe) && !live.target.plaintext {
             telemetry::observed_flow(&self.device, &live.target.service, "ended");
         }
         if live.stop.reason().is_some() {
@@ -486,6 +496,12 @@ impl FlowGuard {
     /// There is no such order, or the flow may not continue at all.
     pub(crate) fn for_plaintext(&self) -> Result<Self, DenyReason> {
         self.access.admit_plaintext(self.id)
+    }
+
+    /// Whether [`Self::for_plaintext`] would succeed now.
+    pub(crate) fn would_admit_plaintext(&self) -> bool {
+        let target = self.access.plaintext_target(self.id);
+        target.is_some_and(|target| self.access.would_admit(&target))
     }
 
     /// Notes which version of the cluster's route or service the flow uses.

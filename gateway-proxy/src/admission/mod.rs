@@ -83,6 +83,24 @@ impl Admission {
         let permit = permit.ok_or(RejectReason::Overloaded)?;
         Ok((AdmittedFlow { permit, guard }, found))
     }
+
+    /// Whether [`Self::admit`] would let such a flow in now. No flow is registered or reported.
+    pub(crate) fn would_admit(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+        protocol: Protocol,
+    ) -> bool {
+        let target = FlowTarget {
+            service: service.clone(),
+            protocol,
+            plaintext: false,
+        };
+
+        let access = self.devices.find(device);
+        let is_permitted = access.is_some_and(|access| access.would_admit(&target));
+        is_permitted && self.limits.permit(device).is_some()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

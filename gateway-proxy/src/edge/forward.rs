@@ -69,8 +69,7 @@ impl ForwardToCore {
     pub(super) fn would_admit(&self) -> bool {
         let route = &self.route;
         self.admission
-            .admit(&route.device, &route.service, route.protocol, || Ok(()))
-            .is_ok()
+            .would_admit(&route.device, &route.service, route.protocol)
     }
 
     /// A connection of this route. Boxed: a future has the memory for each argument twice.

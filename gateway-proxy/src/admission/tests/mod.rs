@@ -1,6 +1,7 @@
 //! Admission without a flow: which flows are admitted, which are cut, and which orders may be
 //! acknowledged.
 
+mod observed;
 mod policies;
 mod restore;
 

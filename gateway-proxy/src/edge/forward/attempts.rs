@@ -48,7 +48,7 @@ impl ForwardToCore {
 
         // Bytes that were sent to a core cannot be sent again in plain text. So with a fallback,
         // `may_be_rejected` delays reading from the device until the core has accepted.
-        let has_plaintext_fallback = self.route.plain.is_some() && guard.for_plaintext().is_ok();
+        let has_plaintext_fallback = self.route.plain.is_some() && guard.would_admit_plaintext();
 
         for mut core in self.cores.untried() {
             core.options.may_be_rejected |= has_plaintext_fallback;
