@@ -40,7 +40,7 @@ pub struct Warnings(pub Vec<String>);
 ///
 /// `INVALID_ARGUMENT` if the change would cut off such a device despite the exemptions, or would
 /// end the filtering of a contained (quarantined) device's port. Also fails if storing fails, or if
-/// reading fails for a reason that may pass.
+/// reading fails for a reason that may pass, or while the stored segments are not valid.
 pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Error> {
     let mut attempts = 1;
     loop {
@@ -48,10 +48,12 @@ pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Erro
             Ok(Some(review)) => review,
             // Nothing is filtered, or the change concerns no device or service.
             Ok(None) => return Ok(Warnings::default()),
-            // Trying again would not help, for example with older nodes or without the permission
-            // to read. The change is allowed, with a warning that it was not checked.
-            Err(error) if LASTING.contains(&error.reason()) => return Ok(unchecked(&error)),
-            Err(error) => return Err(error),
+            Err(error) => {
+                // Older nodes and an invalid stored segment give the same reason.
+                let has_older_nodes = error.reason() == Reason::InvalidArgument
+                    && Box::pin(predates_segments(client)).await;
+                return without_review(change, error, has_older_nodes);
+            }
         };
 
         // Any remaining loss of traffic refuses the change.
@@ -75,12 +77,52 @@ pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Erro
     }
 }
 
+/// Decides on a change whose review has failed with `error`.
+fn without_review(
+    change: Change<'_>,
+    error: Error,
+    has_older_nodes: bool,
+) -> Result<Warnings, Error> {
+    if has_older_nodes || LASTING.contains(&error.reason()) {
+        return Ok(unchecked(&error));
+    }
+    if error.reason() != Reason::InvalidArgument {
+        return Err(error);
+    }
+
+    // Declaring life support only ends filtering, so it must not wait for a repair.
+    if only_makes_critical(change) {
+        return Ok(unchecked(&error));
+    }
+
+    // Routers would apply the change to their last valid segments. `ward segment remove` does not
+    // pass this guard, so an invalid segment can still be removed.
+    Err(Error::invalid(format!(
+        "nothing was changed, since the effect on life support cannot be checked until you \
+         correct this: {}",
+        error.message()
+    )))
+}
+
+/// Whether the nodes do not know segments as a kind of document.
+async fn predates_segments(client: &Client) -> bool {
+    let listed = client.list_documents(DocumentKind::Segment).await;
+    listed.is_err_and(|error| error.reason() == Reason::InvalidArgument)
+}
+
+fn only_makes_critical(change: Change<'_>) -> bool {
+    let Change::Criticality(values) = change else {
+        return matches!(change, Change::CriticalClass { .. });
+    };
+
+    // With an empty value, the device's class decides.
+    values
+        .values()
+        .all(|value| !value.is_empty() && needs_naming(standard_criticality(value)))
+}
+
 /// An application that may only change routes can do so, as can anybody with older nodes.
-const LASTING: [Reason; 3] = [
-    Reason::Denied,
-    Reason::InvalidArgument,
-    Reason::VersionNewer,
-];
+const LASTING: [Reason; 2] = [Reason::Denied, Reason::VersionNewer];
 
 /// Works out which traffic devices of life support or unknown criticality would lose through
 /// `change`, and which exemptions from filtering prevent that. Nothing is stored.
@@ -413,4 +455,42 @@ pub(super) fn unobserved(error: &Error) -> String {
         "whether life support has taken over an address that this concerns is not known: {}",
         error.message()
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_segment_refuses_changes_that_could_cut_off_life_support() {
+        let mut site = Declarations::default();
+        site.documents
+            .segments
+            .insert("icu".to_owned(), Stored::default());
+
+        for (criticality, has_older_nodes, is_allowed) in [
+            ("diagnostic", false, false),
+            ("", false, false),
+            ("life-support", false, true),
+            ("diagnostic", true, true),
+        ] {
+            let values = BTreeMap::from([("vent", criticality)]);
+            let change = Change::Criticality(&values);
+            let error = review(&site, change, &Sightings::default()).unwrap_err();
+
+            let decided = without_review(change, error, has_older_nodes);
+            assert_eq!(decided.is_ok(), is_allowed, "{criticality}: {decided:?}");
+        }
+    }
+
+    #[test]
+    fn whoever_may_not_read_the_rules_is_warned() {
+        let change = Change::Move {
+            device: "vent",
+            edge: "bed-2",
+        };
+        let denied = Error::new(Reason::Denied, "no policy permits it");
+
+        assert_eq!(without_review(change, denied, false).unwrap().0.len(), 1);
+    }
 }

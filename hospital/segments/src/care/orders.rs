@@ -26,7 +26,7 @@ use super::review::spared_warning;
 use super::sightings::Sightings;
 use crate::document::{load_named, load_segments};
 use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_ORDER_WAIT};
-use crate::plan::{OrderDocuments, document_of};
+use crate::plan::{OrderDocuments, Plan, document_of};
 use crate::sources::single;
 
 /// Accompanies the orders of one command.
@@ -192,7 +192,8 @@ impl<'a> OrderGuard<'a> {
         let documents = &mut site.declarations.documents;
         documents.orders = orders?;
         // A router isolates also while a segment is not valid.
-        documents.segments = segments.unwrap_or_default();
+        let valid = segments.ok().filter(|all| Plan::of_segments(all).is_ok());
+        documents.segments = valid.unwrap_or_default();
 
         // Only then does it matter whose routes name an address: the plan spares them by itself.
         let has_blocked = ids.iter().any(|id| {

@@ -156,11 +156,10 @@ impl Site {
             self.complete(client).await?;
         }
 
-        let Some(endpoint) = client.collector_endpoint().await? else {
+        let Some(collector) = self.find_collector(client).await? else {
             return Ok(());
         };
 
-        let collector = collector_client(client, &endpoint)?;
         let (classes, observed) = futures::join!(
             Box::pin(load_named(client, DocumentKind::Class)),
             Box::pin(self.read_collector(&collector, networks)),
@@ -196,6 +195,21 @@ impl Site {
         declared.classes = classes?;
         self.sightings = Sightings::of(&Snapshot::join_owned(declared, observed), traffic);
         Ok(())
+    }
+
+    /// A registration that is not valid counts as a collector that does not answer.
+    async fn find_collector(&mut self, client: &Client) -> Result<Option<CollectorClient>, Error> {
+        let Some(endpoint) = client.collector_endpoint().await.transpose() else {
+            return Ok(None);
+        };
+
+        match endpoint.and_then(|endpoint| collector_client(client, &endpoint)) {
+            Err(error) if error.reason() == Reason::InvalidArgument => {
+                self.collector_error = Some(error);
+                Ok(None)
+            }
+            found => found.map(Some),
+        }
     }
 
     async fn read_collector(

@@ -61,7 +61,8 @@ pub(crate) struct EditArguments {
 pub(crate) struct RemoveArguments {
     /// The segment's name.
     name: String,
-    /// Remove it although that ends the restriction of a device at firewalls.
+    /// Remove it although that ends the restriction of a device at firewalls. While segments
+    /// overlap, this also removes an enforced one.
     #[arg(long)]
     anyway: bool,
 }
@@ -212,7 +213,11 @@ pub(super) async fn remove(
         .map(|stored| Segments::from([(name.to_owned(), stored)]))
         .filter(|segments| Plan::of_segments(segments).is_ok())
         .unwrap_or_default();
-    if valid.values().any(|stored| stored.value.enforced_ms != 0) {
+    let is_enforced = valid.values().any(|stored| stored.value.enforced_ms != 0);
+
+    // Nor does it store any while two overlap, so removing one is the only repair.
+    let is_repair = is_enforced && arguments.anyway && are_invalid_together(client).await;
+    if is_enforced && !is_repair {
         return Err(invalid(format!(
             "{name} is enforced; to open its firewall, run `ward segment audit {name}` first"
         )));
@@ -242,6 +247,11 @@ pub(super) async fn remove(
             message,
         },
     )
+}
+
+async fn are_invalid_together(client: &Client) -> bool {
+    let segments = Box::pin(load_segments(client)).await;
+    segments.is_ok_and(|segments| Plan::of_segments(&segments).is_err())
 }
 
 /// The addresses that these segments restrict, with their devices.
