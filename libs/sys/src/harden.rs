@@ -20,6 +20,11 @@ pub fn process() -> Vec<String> {
     if let Err(error) = rustix::process::set_dumpable_behavior(DumpableBehavior::NotDumpable) {
         warnings.push(format!("the process stays readable to its user: {error}"));
     }
+    if let Err(error) = crate::isolation::enter_if_requested() {
+        warnings.push(format!(
+            "the process is not isolated from others of its user, which needs Landlock: {error}"
+        ));
+    }
     if let Err(error) = raise_open_files() {
         warnings.push(format!("the limit of open files is not raised: {error}"));
     }

@@ -2,7 +2,7 @@
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
 //! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`ethernet`],
-//! [`isolation`], [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate
+//! `isolation`, [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate
 //! takes the time, its tasks and its files from here, so that a wrong clock can be tested and every
 //! task has a name.
 //!
@@ -24,7 +24,7 @@ pub mod durable;
 pub mod ethernet;
 pub mod file;
 pub mod harden;
-pub mod isolation;
+mod isolation;
 pub mod log;
 pub mod memory;
 pub mod notify;
