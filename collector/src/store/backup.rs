@@ -44,11 +44,8 @@ pub fn backup(dir: &Path, target: &Path) -> Result<Backup, Error> {
     };
     let partial = format!("{partial}.{}.partial", std::process::id());
     let mut options = OpenOptions::new();
-    let file = options
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&partial);
+    options.write(true).create_new(true).mode(0o600);
+    let file = sys::owner::open(&options, Path::new(&partial));
     let file = file.map_err(|error| io_failed(&target, &error))?;
     let written = write(dir, &file, &partial, target);
     if written.is_err() {

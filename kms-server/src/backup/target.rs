@@ -8,9 +8,9 @@ mod mark;
 mod tests;
 
 use std::fmt;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -285,8 +285,8 @@ impl TemporaryFile {
         let temporary = dir.join(format!(".{name}.{unique}{TEMPORARY_SUFFIX}"));
         let path = dir.join(name);
         let mut options = File::options();
-        let file = options.write(true).create_new(true).mode(0o600);
-        let file = file.open(&temporary).map_err(failed("write", &path))?;
+        options.write(true).create_new(true).mode(0o600);
+        let file = sys::owner::open(&options, &temporary).map_err(failed("write", &path))?;
         Ok(Self {
             file: SyncingWriter::new(file),
             temporary,
@@ -383,7 +383,7 @@ fn require_folder(dir: &Path) -> io::Result<()> {
 
 fn make_folder(parent: PathBuf, name: &str) -> io::Result<PathBuf> {
     let dir = parent.join(name);
-    match DirBuilder::new().mode(0o700).create(&dir) {
+    match sys::owner::create_dir(&dir, 0o700) {
         Ok(()) => sys::file::sync_dir(&parent)?,
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
         Err(error) => return Err(failed("create", &dir)(error)),

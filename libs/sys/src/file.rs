@@ -1,31 +1,41 @@
 //! Files that survive a power cut, and the lock of a data directory.
 
 use std::ffi::OsString;
-use std::fs::{DirBuilder, File, OpenOptions, Permissions, TryLockError};
+use std::fs::{File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::crash::{self, Point};
 use crate::disk::with_reserve;
-use crate::durable;
+use crate::{durable, owner};
 
 /// Puts `bytes` at `path` so that, whenever the power goes, the file is the old one or the new
 /// one, whole; when this returns, it is the new one. `mode` is set exactly, whatever the umask.
-/// On a full disk it uses the process's [reserve](with_reserve).
+/// On a full disk it uses the process's [reserve](with_reserve). What root writes gets the
+/// [owner] of its folder.
 ///
 /// # Errors
 ///
 /// The error of the file system, with the path. The old file is then unchanged; only where its
 /// directory could not be synced, the new one may have replaced it, perhaps not durably.
 pub fn write_atomic(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    with_reserve(directory_of(path), is_full, || replace(path, bytes, mode))
+    let write = || replace(path, bytes, mode, owner::open);
+    with_reserve(directory_of(path), is_full, write)
 }
 
-fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let (temporary, file) = create_temporary(path, mode)?;
+/// As [`write_atomic`], for a file that must stay root's in any folder.
+pub fn write_atomic_as_caller(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+    let write = || replace(path, bytes, mode, |options, path| options.open(path));
+    with_reserve(directory_of(path), is_full, write)
+}
+
+type Open = fn(&OpenOptions, &Path) -> io::Result<File>;
+
+fn replace(path: &Path, bytes: &[u8], mode: u32, open: Open) -> io::Result<()> {
+    let (temporary, file) = create_temporary(path, mode, open)?;
     let written = write_and_rename(file, &temporary, path, bytes, mode);
     if written.is_err() {
         // The returned error says what went wrong; a leftover temporary file is harmless.
@@ -42,16 +52,19 @@ fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 ///
 /// Whatever the file system answers, with the path.
 pub fn create_dirs(path: &Path, mode: u32) -> io::Result<()> {
+    // A file at `path` counts as missing, so that the attempt to create the folder fails.
+    let exists = |above: &Path| above.is_dir() || (above != path && above.exists());
     let missing: Vec<&Path> = path
         .ancestors()
-        .take_while(|above| *above != Path::new("") && !above.exists())
+        .take_while(|above| *above != Path::new("") && !exists(above))
         .collect();
-    DirBuilder::new()
-        .recursive(true)
-        .mode(mode)
-        .create(path)
-        .map_err(|error| with_path("cannot make", path, &error))?;
+
     for made in missing.iter().rev() {
+        match owner::create_dir(made, mode) {
+            // Another process was faster.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists && made.is_dir() => {}
+            created => created.map_err(|error| with_path("cannot make", path, &error))?,
+        }
         sync_dir(directory_of(made))?;
     }
     Ok(())
@@ -109,9 +122,8 @@ impl Lock {
             .create(true)
             .truncate(false)
             .mode(0o600);
-        let mut file = options
-            .open(path)
-            .map_err(|e| with_path("cannot open", path, &e))?;
+        let mut file =
+            owner::open(&options, path).map_err(|e| with_path("cannot open", path, &e))?;
         let mut tries = 0;
         loop {
             match file.try_lock() {
@@ -191,15 +203,13 @@ fn write_and_rename(
 
 /// Makes a new file beside `path`. A name that is taken is a former process's leftover: in a
 /// container every process may have the same id, so the next number is tried.
-fn create_temporary(path: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
+fn create_temporary(path: &Path, mode: u32, open: Open) -> io::Result<(PathBuf, File)> {
+    let mut options = OpenOptions::new();
+    options.write(true).create_new(true).mode(mode);
+
     for _ in 0..LEFTOVERS_MAX {
         let temporary = temporary_path(path)?;
-        let opened = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(mode)
-            .open(&temporary);
-        match opened {
+        match open(&options, &temporary) {
             Ok(file) => return Ok((temporary, file)),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             Err(error) => return Err(with_path("cannot write", path, &error)),

@@ -12,6 +12,15 @@ pub(crate) struct ProcessFolder {
 
 impl ProcessFolder {
     pub(crate) fn create(dir: &Path) -> Result<Self, Failure> {
+        if let Some(link) = sys::owner::foreign_link(dir) {
+            let sentence = format!(
+                "{} is a user's link to a folder of somebody else, which root does not follow: \
+                 name that folder itself",
+                link.display()
+            );
+            return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
+        }
+
         sys::file::create_dirs(dir, 0o700)
             .map_err(|error| Failure::io(format!("cannot make {}", dir.display()), &error))?;
         let root = dir

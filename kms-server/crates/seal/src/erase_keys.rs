@@ -109,7 +109,7 @@ fn open_for_writing(path: &Path, create: bool) -> io::Result<File> {
         .create(create)
         .truncate(false)
         .mode(0o600);
-    options.open(path)
+    sys::owner::open(&options, path)
 }
 
 fn is_erase_key(term: u32, record: &[u8]) -> bool {

@@ -99,7 +99,7 @@ impl HoldLock {
         let lock = Lock::acquire(&dir.join(LOCK))?;
         let mut options = OpenOptions::new();
         options.append(true).create(true).mode(0o600);
-        options.open(dir.join(HOLDS))?;
+        sys::owner::open(&options, &dir.join(HOLDS))?;
         Ok(Self(lock))
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn read_or_generate(path: &Path) -> Result<(Zeroizing<String>, bool),
 }
 
 pub(super) fn write(path: &Path, token: &str) -> Result<(), Failure> {
-    let written = sys::file::write_atomic(path, token.as_bytes(), 0o600);
+    let written = sys::file::write_atomic_as_caller(path, token.as_bytes(), 0o600);
     written.map_err(|error| Failure::io("cannot store the token", &error))
 }
 

@@ -28,11 +28,8 @@ impl NewFile {
         let now_ms = sys::clock::wall_ms();
         let temporary = path.with_file_name(format!(".ward-backup-{process}-{now_ms}.partial"));
         let mut options = OpenOptions::new();
-        let file = options
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&temporary);
+        options.write(true).create_new(true).mode(0o600);
+        let file = sys::owner::open(&options, &temporary);
         Ok(Self {
             file: SyncingWriter::new(file.map_err(|error| cannot_write(path, &error))?),
             temporary,

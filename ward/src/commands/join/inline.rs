@@ -164,10 +164,11 @@ impl Plan {
                 ));
             }
         }
-        // The gateway's user owns the folder above its own.
+        // The gateway's user owns the folder above its own, which root may have made beforehand.
+        // The path is not resolved, so that no link is followed.
         let mut chown = Command::new("chown");
         chown.args(["-hR", "--reference"]).arg(root.join(STATE));
-        execute(chown.arg(home.root()))?;
+        execute(chown.arg(root.join(STATE).join("gateway")))?;
         for file in &self.files {
             let path = root.join(file.path);
             sys::file::create_dirs(path.parent().unwrap_or(root), 0o755)

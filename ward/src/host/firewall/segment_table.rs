@@ -158,7 +158,7 @@ impl Table {
 
         let is_written = self.written.as_deref() == Some(script);
         if let Some(path) = self.path.as_ref().filter(|_| !is_written) {
-            match sys::file::write_atomic(path, script.as_bytes(), 0o600) {
+            match sys::file::write_atomic_as_caller(path, script.as_bytes(), 0o600) {
                 Ok(()) => self.written = Some(script.to_owned()),
                 Err(error) => {
                     tracing::error!("the rules are not saved for the next start: {error}");

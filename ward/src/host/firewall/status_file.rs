@@ -62,7 +62,7 @@ pub(super) fn write_if_changed(path: &Path, bytes: &[u8], mode: u32) -> io::Resu
     if has_bytes(path, bytes) {
         return Ok(());
     }
-    sys::file::write_atomic(path, bytes, mode)
+    sys::file::write_atomic_as_caller(path, bytes, mode)
 }
 
 fn has_bytes(path: &Path, bytes: &[u8]) -> bool {

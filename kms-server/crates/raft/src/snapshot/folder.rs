@@ -234,11 +234,9 @@ impl SnapshotFolder {
     pub(crate) fn begin(&self) -> io::Result<PartialSnapshot> {
         let number = self.next_temporary.fetch_add(1, Ordering::Relaxed);
         let path = self.dir.join(format!("{number}.{TEMPORARY}"));
-        let file = File::options()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .open(&path)?;
+        let mut options = File::options();
+        options.write(true).create(true).truncate(true);
+        let file = sys::owner::open(&options, &path)?;
         Ok(PartialSnapshot {
             path,
             out: BufWriter::with_capacity(1 << 20, SyncingWriter::new(file)),
