@@ -4,6 +4,7 @@
 //! check makes the command exit with 1, a warning does not.
 
 use common::status::Status;
+use rustix::thread::CapabilitySet;
 use serde::Serialize;
 
 use crate::error::{Failure, Reason};
@@ -25,6 +26,9 @@ pub(crate) struct Check {
     finding: String,
     /// What to do; null when there is nothing to do, or the finding says it.
     remedy: Option<String>,
+    /// The capability without which it could not pass.
+    #[serde(skip)]
+    lacks: Option<CapabilitySet>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -78,6 +82,24 @@ impl Report {
         self.push(Level::Fail, subject.into(), finding, None);
     }
 
+    /// Notes that the last check needed a capability that this thread does not have.
+    pub(crate) fn last_lacks(&mut self, capability: CapabilitySet) {
+        if let Some(check) = self.0.last_mut() {
+            check.lacks = Some(capability);
+        }
+    }
+
+    /// Makes those checks unknown that lacked a capability which the service has.
+    pub(crate) fn excuse(&mut self, granted: CapabilitySet) {
+        for check in &mut self.0 {
+            if check.lacks.is_some_and(|needed| granted.contains(needed)) {
+                check.level = Level::Warn;
+                check.finding = "not checked: only the unit has the capability for it".to_owned();
+                check.remedy = Some("run this check as root".to_owned());
+            }
+        }
+    }
+
     pub(crate) fn append(&mut self, mut other: Self) {
         self.0.append(&mut other.0);
     }
@@ -107,6 +129,7 @@ impl Report {
             subject,
             finding,
             remedy,
+            lacks: None,
         });
     }
 }
@@ -130,6 +153,18 @@ impl Output for Report {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_port_that_only_the_unit_may_bind_is_no_failure() {
+        let mut report = Report::default();
+        report.fail("listen", "denied", "grant it");
+        report.last_lacks(CapabilitySet::NET_BIND_SERVICE);
+
+        report.excuse(CapabilitySet::NET_ADMIN);
+        assert_eq!(report.failures(), 1);
+        report.excuse(CapabilitySet::NET_BIND_SERVICE);
+        assert!(report.text().starts_with("warn  listen: not checked"));
+    }
 
     #[test]
     fn a_report_without_checks_does_not_pass() {

@@ -38,6 +38,19 @@ pub struct NetworkOptions {
     pub oidc: OidcOptions,
 }
 
+impl NetworkOptions {
+    /// Checks the address and reads the files, without a connection.
+    ///
+    /// # Errors
+    ///
+    /// The first problem, as a start would report it.
+    pub fn check(&self) -> Result<(), Error> {
+        Site::https(&self.url)?;
+        Tls::load(self.certificate.clone(), self.key.clone())?;
+        self.oidc.check_files()
+    }
+}
+
 /// A console that listens; [`Console::serve`] answers.
 pub struct Console {
     state: Arc<State>,

@@ -316,6 +316,25 @@ impl DestinationConfig {
         }
     }
 
+    /// The certificates and the key that it reads.
+    #[must_use]
+    pub fn pem_files(&self) -> Vec<&PathBuf> {
+        let Target::Syslog(syslog) = &self.target else {
+            return Vec::new();
+        };
+        let client = syslog.client.iter().flat_map(|(chain, key)| [chain, key]);
+        client.chain(&syslog.ca_file).collect()
+    }
+
+    /// The folder in which it writes files.
+    #[must_use]
+    pub fn folder(&self) -> Option<&Path> {
+        match &self.target {
+            Target::Syslog(_) => None,
+            Target::File(file) => file.path.parent(),
+        }
+    }
+
     fn collides(&self, other: &Self) -> bool {
         let targets = (&self.target, &other.target);
         self.name == other.name

@@ -8,12 +8,18 @@ use common::known_store::StoreFault;
 use common::text::size;
 use net::identity::{IdentityDir, Role};
 
+use super::service::{Service, UsedPaths};
 use super::stores;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
 
 /// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
 pub(crate) fn report(path: &Path) -> Report {
+    Service::with_settings("collector", path).check(|paths| check(path, paths))
+}
+
+fn check(path: &Path, paths: &mut UsedPaths) -> Report {
+    paths.reads("settings", path);
     let mut report = Report::default();
     let config = match Config::load(path) {
         Ok(config) => config,
@@ -22,6 +28,8 @@ pub(crate) fn report(path: &Path) -> Report {
             return report;
         }
     };
+    list_paths(paths, &config);
+
     report.ok("settings", format!("{} is understood", path.display()));
     identity(&mut report, &config.identity_dir);
     store(&mut report, &config);
@@ -50,6 +58,25 @@ pub(crate) fn report(path: &Path) -> Report {
         }
     }
     report
+}
+
+fn list_paths(paths: &mut UsedPaths, config: &Config) {
+    paths.owns("identity_dir", &config.identity_dir);
+    if config.data_dir != config.identity_dir {
+        paths.owns("data_dir", &config.data_dir);
+    }
+    if let Some(file) = &config.oui_file {
+        paths.reads("oui_file", file);
+    }
+
+    for destination in &config.siem {
+        for file in destination.pem_files() {
+            paths.reads("siem", file);
+        }
+        if let Some(folder) = destination.folder() {
+            paths.writes("siem", folder);
+        }
+    }
 }
 
 fn identity(report: &mut Report, dir: &Path) {

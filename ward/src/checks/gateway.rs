@@ -8,7 +8,9 @@ use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
 use gateway_proxy::config::{AddressKind, Config, ConfigDiff, LoadedConfig, SavedRoutes};
 use gateway_proxy::socket::{self, SocketKind, udp};
 use net::identity::{IdentityDir, Role as SpiffeRole};
+use rustix::thread::CapabilitySet;
 
+use super::service::{Service, UsedPaths};
 use super::{stores, tls};
 use crate::gateway_socket::Running;
 use crate::host::checks::{self, Process};
@@ -18,6 +20,11 @@ use crate::report::Report;
 /// store for a moment; changes nothing, and connects to no server: Ward does that for a device's
 /// flow alone.
 pub(crate) fn report(path: &Path) -> Report {
+    Service::with_settings("gateway", path).check(|paths| check(path, paths))
+}
+
+fn check(path: &Path, paths: &mut UsedPaths) -> Report {
+    paths.reads("settings", path);
     let mut report = Report::default();
     let written = match ConfigFile::load(path) {
         Ok(written) => written,
@@ -26,6 +33,8 @@ pub(crate) fn report(path: &Path) -> Report {
             return report;
         }
     };
+    list_paths(paths, &written);
+
     identity(&mut report, &written);
     if written.state_dir.exists() {
         checks::folder(&mut report, "state_dir", &written.state_dir);
@@ -55,6 +64,25 @@ pub(crate) fn report(path: &Path) -> Report {
         report.error("settings", problem);
     }
     report
+}
+
+fn list_paths(paths: &mut UsedPaths, written: &ConfigFile) {
+    paths.owns("identity_dir", &written.identity_dir);
+    paths.owns("state_dir", &written.state_dir);
+    for path in tls::paths(written) {
+        paths.reads("tls", path);
+    }
+
+    let configured = written.archive.as_ref();
+    let Some(archive) = configured.filter(|archive| archive.mode == ArchiveMode::On) else {
+        return;
+    };
+    paths.owns("archive.dir", &archive.dir);
+    if let Some(store) = &archive.store {
+        for path in store.ca.iter().chain(&store.credentials) {
+            paths.reads("archive.store", path);
+        }
+    }
 }
 
 fn identity(report: &mut Report, written: &ConfigFile) {
@@ -159,6 +187,7 @@ fn transparent(report: &mut Report, written: &ConfigFile) {
             let finding = format!("this user may not use addresses of other hosts: {error}");
             let remedy = "the service needs CAP_NET_ADMIN: install ward-gateway-transparent.conf";
             report.warn(subject, finding, remedy);
+            report.last_lacks(CapabilitySet::NET_ADMIN);
         }
     }
 }

@@ -1,10 +1,12 @@
 //! Checks of settings files and of running processes, for `--check` and `ward doctor`. They change
 //! nothing.
 
+pub(crate) mod client;
 pub(crate) mod collector;
 pub(crate) mod exposure;
 pub(crate) mod gateway;
 pub(crate) mod node;
 pub(crate) mod running;
+pub(crate) mod service;
 mod stores;
 mod tls;

@@ -11,12 +11,18 @@ use kms_server::config::{ConfigFile, SealSection};
 use kms_server::node::stores::{audit_log, is_known_target};
 use kms_server::seal::{FileSeal, TokenSettings};
 
+use super::service::{Service, UsedPaths};
 use super::stores;
 use crate::host::checks::{self, Process};
 use crate::report::Report;
 
 /// Checks the settings, and everything they name. Binds each port for a moment; changes nothing.
 pub(crate) fn report(path: &Path) -> Report {
+    Service::with_settings("node", path).check(|paths| check(path, paths))
+}
+
+fn check(path: &Path, paths: &mut UsedPaths) -> Report {
+    paths.reads("settings", path);
     let mut report = Report::default();
     let file = match ConfigFile::load(path) {
         Ok(file) => file,
@@ -25,6 +31,8 @@ pub(crate) fn report(path: &Path) -> Report {
             return report;
         }
     };
+    list_paths(paths, &file);
+
     let problems = Config::problems(&file);
     if problems.is_empty() {
         report.ok("settings", format!("{} is understood", path.display()));
@@ -42,6 +50,38 @@ pub(crate) fn report(path: &Path) -> Report {
     if let Some(store) = file.backup.as_ref().and_then(|it| it.store.as_ref()) {
         backup_store(&mut report, store);
     }
+    ports(&mut report, path, &file);
+    report
+}
+
+fn list_paths(paths: &mut UsedPaths, file: &ConfigFile) {
+    paths.owns("data_dir", &file.data_dir);
+    for operator in ["operator", "second-operator"] {
+        paths.secret(&file.data_dir.join(operator).join("key.pem"));
+    }
+
+    if let Some(seal) = &file.seal.file {
+        paths.reads("root seal", &seal.path);
+        paths.secret(&seal.path);
+    }
+    if let Some(token) = &file.seal.pkcs11 {
+        paths.reads("seal.pkcs11", &token.pin_file);
+        paths.secret(&token.pin_file);
+    }
+
+    let Some(backup) = &file.backup else { return };
+    // The node starts while its share is missing, which has a warning of its own.
+    if let Some(folder) = backup.folder.as_ref().filter(|folder| folder.exists()) {
+        paths.writes("backup.folder", folder);
+    }
+    if let Some(store) = &backup.store {
+        for path in store.ca.iter().chain(&store.credentials) {
+            paths.reads("backup.store", path);
+        }
+    }
+}
+
+fn ports(report: &mut Report, path: &Path, file: &ConfigFile) {
     let listeners = [
         ("listen.api", &file.listen.api),
         ("listen.peer", &file.listen.peer),
@@ -50,11 +90,10 @@ pub(crate) fn report(path: &Path) -> Report {
     ];
     let running = Process::of(&file.data_dir.join(LOCK_FILE), path);
     for (name, address) in listeners {
-        checks::port(&mut report, name, address, running, "", || {
+        checks::port(report, name, address, running, "", || {
             TcpListener::bind(address)
         });
     }
-    report
 }
 
 fn known_folder(report: &mut Report, data_dir: &Path, folder: &Path) {
@@ -159,7 +198,7 @@ fn backup_folder(report: &mut Report, folder: &Path) {
         Err(error) => report.warn(
             "backup.folder",
             format!("{shown}: {error}; no backup would be written"),
-            "mount it, writable for the node's user",
+            "mount it, writable for the node's user, and check again",
         ),
     }
 }

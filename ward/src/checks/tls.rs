@@ -1,7 +1,7 @@
 //! `ward gateway --check` for the TLS certificate files of local connections: Ward does not renew
 //! them, and a device or server cannot connect once they have expired.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gateway_proxy::config::CertificateFiles;
@@ -49,6 +49,26 @@ pub(super) fn report(report: &mut Report, written: &ConfigFile) {
             certificate(report, &format!("{section}.tls.certificate"), own);
         }
     }
+}
+
+/// All certificates and keys that the settings name.
+pub(super) fn paths(written: &ConfigFile) -> Vec<&PathBuf> {
+    let mut paths: Vec<&PathBuf> = Vec::new();
+    let mut own: Vec<&CertificateFiles> = Vec::new();
+    for segment in written.tls.values() {
+        paths.extend(&segment.client_ca);
+        own.extend(&segment.certificates);
+    }
+
+    let services = written.services.iter().map(|it| &it.tls);
+    let profiles = written.service_profiles.values().map(|it| &it.tls);
+    for tls in services.chain(profiles).flatten() {
+        paths.extend(tls.ca.iter().chain(&tls.pinned));
+        own.extend(&tls.certificate);
+    }
+
+    paths.extend(own.into_iter().flat_map(|it| [&it.chain, &it.key]));
+    paths
 }
 
 /// Checks a certificate that the gateway presents, its key and its dates.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use common::time::rfc3339_or_unknown;
 use net::identity::IdentityDir;
+use rustix::thread::CapabilitySet;
 
 use crate::report::Report;
 
@@ -29,8 +30,7 @@ pub(crate) fn folder(report: &mut Report, subject: &str, dir: &Path) -> bool {
     );
     if owner.is_err() {
         let finding = format!("{shown} cannot be written by this user");
-        let remedy =
-            "run the check as the user who runs the service, or `chown -R` it to that user";
+        let remedy = format!("give it to the user who runs the service: chown -hR USER {shown}");
         report.fail(subject, finding, remedy);
     } else if mode & 0o077 != 0 {
         let finding = format!("{shown} has mode {mode:o}");
@@ -152,6 +152,16 @@ pub(crate) fn port<Socket>(
         }
         Err(error) => error,
     };
+    report_unbound(report, subject, address, holder, &error);
+}
+
+fn report_unbound(
+    report: &mut Report,
+    subject: &str,
+    address: &str,
+    holder: &str,
+    error: &io::Error,
+) {
     // The check of the settings reports what is not HOST:PORT.
     let kind = error.kind();
     if kind == io::ErrorKind::InvalidInput {
@@ -172,4 +182,7 @@ pub(crate) fn port<Socket>(
         format!("{address} cannot be bound: {error}"),
         remedy,
     );
+    if kind == io::ErrorKind::PermissionDenied {
+        report.last_lacks(CapabilitySet::NET_BIND_SERVICE);
+    }
 }

@@ -54,8 +54,9 @@ path = {seal}
 
 # Scheduled backups, which the leader writes: give every node the same target, on another machine.
 # Changes between two full backups follow as increments. Archive segments are not included.
+# Another folder needs ReadWritePaths= in the unit: systemctl edit ward-node
 # [backup]
-# folder = \"/mnt/nas/ward\"
+# folder = \"/mnt/ward-backups\"
 # every_hours = 24
 # increment_seconds = 10
 # retention_days = 30

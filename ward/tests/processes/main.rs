@@ -86,6 +86,7 @@ mod servers;
 mod several_archives;
 mod sign;
 mod store;
+mod sudo;
 mod talk;
 mod terminal;
 mod three_nodes;

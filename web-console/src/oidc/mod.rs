@@ -64,6 +64,16 @@ pub(crate) struct Callback {
     iss: Option<String>,
 }
 
+impl OidcOptions {
+    pub(crate) fn check_files(&self) -> Result<(), Error> {
+        read_secret(&self.client_secret_file)?;
+        if let Some(ca) = &self.ca {
+            pem_file::certificates(ca)?;
+        }
+        Ok(())
+    }
+}
+
 impl Oidc {
     pub(crate) async fn discover(
         options: OidcOptions,

@@ -2,6 +2,7 @@
 
 mod address;
 mod archives;
+mod check;
 mod token_file;
 
 use std::path::PathBuf;
@@ -39,6 +40,9 @@ pub(crate) struct AgentArguments {
     /// repeated [default: secret=app/ID/].
     #[arg(long, value_name = "MOUNT[=PREFIX]")]
     kv: Vec<MountOption>,
+    /// Check that it can run with these options, print all problems and exit.
+    #[arg(long)]
+    check: bool,
     /// What to log: a level, or directives such as `info,kms_client=debug`.
     #[arg(long, value_name = "FILTER", env = "WARD_LOG", default_value = LOG_FILTER)]
     log: String,
@@ -50,6 +54,11 @@ pub(crate) fn run(
     arguments: AgentArguments,
     warnings: &[String],
 ) -> Result<(), Failure> {
+    if arguments.check {
+        let report = check::report(global, &arguments.listen, &arguments.token_file);
+        return report.finish(global.format());
+    }
+
     let _log = common::version::start_log("agent", &arguments.log, warnings);
     runtime::block_on_threads_within(BLOCKED_THREADS_MAX, Box::pin(serve(global, arguments)))
 }

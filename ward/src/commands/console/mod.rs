@@ -1,5 +1,7 @@
 //! `ward console`: serves the web console under this identity until it is stopped.
 
+mod check;
+
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -34,6 +36,9 @@ pub(crate) struct ConsoleArguments {
     /// when the page was last open.
     #[arg(long, value_name = "DURATION", default_value = "12h", value_parser = duration::span)]
     session_lifetime: Duration,
+    /// Check that it can run with these options, print all problems and exit.
+    #[arg(long)]
+    check: bool,
     /// What to log: a level, or directives such as `info,web_console=debug`.
     #[arg(long, value_name = "FILTER", env = "WARD_LOG", default_value = LOG_FILTER)]
     log: String,
@@ -115,6 +120,12 @@ pub(crate) fn run(
     arguments: ConsoleArguments,
     warnings: &[String],
 ) -> Result<(), Failure> {
+    if arguments.check {
+        let network = arguments.network.options();
+        let report = check::report(global, network.as_ref(), arguments.port.unwrap_or(0));
+        return report.finish(global.format());
+    }
+
     let _log = common::version::start_log("console", &arguments.log, warnings);
     // Says so at once if `ward up` does not run.
     let check = async { Ok(client::client(global)?.own_privileges().await.map(drop)?) };
