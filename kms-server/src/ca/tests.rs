@@ -88,6 +88,20 @@ fn a_day_for_callers_a_year_for_nodes() {
     }
 }
 
+// The manual promises this time for new connections without the KMS.
+#[test]
+fn certificates_of_tunnels_are_renewed_with_more_than_14_hours_left() {
+    let authority = Authority::create("hospital.test", NOW).unwrap();
+    let request = CertificateRequest::verify(&csr(&rcgen::PKCS_ECDSA_P256_SHA256).1).unwrap();
+    let promised_ms = 14 * DAY / 24;
+
+    for role in [Role::Device, Role::Gateway] {
+        let issued = authority.issue(&request, &id(role, "x"), NOW).unwrap();
+        let facts = CertificateInfo::read(&issued.der).unwrap();
+        assert!(facts.is_due_for_renewal(facts.not_after_ms - promised_ms));
+    }
+}
+
 #[test]
 fn serials_differ_and_are_positive() {
     let authority = Authority::create("hospital.test", NOW).unwrap();
