@@ -14,7 +14,7 @@ from installation import Installation
 from managed import Site
 from measurements import run_idle, run_throughput
 from package import REPOSITORY, build_package
-from processes import Failure, confine, run
+from processes import Failure, confine, is_confined, run
 from takeover import Takeover
 from trial import run_trial
 
@@ -49,6 +49,9 @@ def main() -> int:
 
     cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "systemd"
     image = debian_image(cache)
+    if arguments.mode in ("install", "takeover") and not is_confined():
+        # It may download the sources of libraries, and a confined run has no network.
+        run(REPOSITORY / "deploy/package/pack", "--check", timeout_seconds=1800)
     confine()
 
     try:

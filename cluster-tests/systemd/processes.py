@@ -64,7 +64,7 @@ def confine() -> None:
 
     The kernel removes its processes, mounts and links however it ends.
     """
-    if FOLDER_VARIABLE not in os.environ or os.getpid() != 1:
+    if not is_confined():
         sys.exit(_run_confined())
 
     os.chdir(os.environ[FOLDER_VARIABLE])
@@ -72,6 +72,10 @@ def confine() -> None:
     # The kernel refuses to mount cgroup2 directly on another mount of it.
     run("mount", "-t", "tmpfs", "cgroups", CGROUPS)
     run("mount", "-t", "cgroup2", "cgroups", CGROUPS)
+
+
+def is_confined() -> bool:
+    return FOLDER_VARIABLE in os.environ and os.getpid() == 1
 
 
 def in_cgroup(cgroup: Path) -> list[str | Path]:

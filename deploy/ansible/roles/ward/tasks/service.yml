@@ -17,7 +17,8 @@
       loop: "{{ ward_files }}"
 
     - name: Give the service an identity
-      ansible.builtin.include_tasks: "{{ 'node' if ward_service == 'node' else 'enroll' }}.yml"
+      ansible.builtin.include_tasks:
+        file: "{{ 'node' if ward_service == 'node' else 'enroll' }}.yml"
       when: ward_service not in ward_found.enrolled
 
     - name: Reboot a new box, which creates its bridge
