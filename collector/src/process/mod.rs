@@ -41,7 +41,7 @@ async fn run_until(config: Config, stop: LocalBoxFuture<'_, ()>) -> Result<(), E
     if client.id().role() != Role::App {
         let message = format!(
             "{} is no application: give the collector an identity of its own with `ward token \
-             add --role app --id collector`",
+             add collector --role app`",
             client.id()
         );
         return Err(Error::new(Reason::InvalidArgument, message));
