@@ -16,7 +16,9 @@ from urllib.parse import quote
 REPOSITORY = Path(__file__).resolve().parents[2]
 TARGETS = ("x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu")
 
-LICENCE_FILE = re.compile(r"(licen[cs]e|unlicense|copying|copyright|notice)(?!.*\.rs$)", re.I)
+LICENCE_FILE = re.compile(
+    r"(licen[cs]e|unlicense|copying|copyright|notice)(?!.*\.rs$)", re.IGNORECASE
+)
 # Folders of a crate, or of a C library in it, whose code is not linked.
 UNLINKED_FOLDERS = {"contrib", "examples", "programs", "tests"}
 
@@ -85,7 +87,7 @@ def read_graph() -> Graph:
 
     graph: Graph = {}
     ancestors: list[Crate] = []
-    for depth, name, version in re.findall(r"^(\d+)(\S+) v(\S+)", tree, re.M):
+    for depth, name, version in re.findall(r"^(\d+)(\S+) v(\S+)", tree, re.MULTILINE):
         crate = crates[name, version]
         graph.setdefault(crate, set())
 
