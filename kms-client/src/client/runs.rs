@@ -29,6 +29,14 @@ impl Client {
             was_recorded: AtomicBool::new(false),
         }
     }
+
+    /// The revision of the calling gateway's runs in its last lease. When it changes, the reports
+    /// that the cluster has stored may be those of another host.
+    #[must_use]
+    pub fn runs_revision(&self) -> Option<u64> {
+        let listed = self.inner.listed_runs.borrow();
+        listed.as_ref().map(|runs| runs.revision)
+    }
 }
 
 impl GatewayRun {

@@ -154,6 +154,7 @@ pub(in crate::process) async fn report_loop(
     mut outcomes: watch::Receiver<Arc<Outcome>>,
 ) {
     let mut accepted = None;
+    let mut runs_revision = client.runs_revision();
     let mut given_up = Waiting::new();
     let mut last = Waiting::new();
     let mut since = sys::clock::monotonic();
@@ -163,6 +164,13 @@ pub(in crate::process) async fn report_loop(
         wait_while_progressing(&health, &mut waiting, &given_up).await;
         given_up = waiting;
         loop {
+            // A clone's report replaces this host's, and would stay after the clone is gone.
+            let revision = client.runs_revision();
+            if revision != runs_revision {
+                runs_revision = revision;
+                accepted = None;
+            }
+
             if last != given_up {
                 (last, since) = (given_up.clone(), sys::clock::monotonic());
             }
