@@ -32,6 +32,9 @@ pub const ORDER_DECISION_WAIT: Duration = Duration::from_secs(2);
 /// For how long the guard reads what an order spares. The order is given meanwhile.
 pub(crate) const GUARD_ORDER_WAIT: Duration = Duration::from_secs(10);
 
+/// For how long the guard reads a device's former orders. It is a part of [`ORDER_DECISION_WAIT`].
+pub(crate) const GUARD_HISTORY_WAIT: Duration = Duration::from_millis(500);
+
 /// For how long the guard waits for each answer of the collector.
 pub(crate) const GUARD_COLLECTOR_WAIT: Duration = Duration::from_secs(3);
 

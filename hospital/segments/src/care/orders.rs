@@ -25,7 +25,7 @@ use super::read::Site;
 use super::review::spared_warning;
 use super::sightings::Sightings;
 use crate::document::{load_named, load_segments};
-use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_ORDER_WAIT};
+use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_HISTORY_WAIT, GUARD_ORDER_WAIT};
 use crate::plan::{OrderDocuments, Plan, document_of};
 use crate::sources::single;
 
@@ -47,7 +47,7 @@ pub(super) struct Request<'a> {
     pub(super) included: &'a [String],
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Decision {
     /// By contained device: the addresses that the routes alone would let its order filter.
     filtered: BTreeMap<String, BTreeSet<IpAddr>>,
@@ -92,6 +92,9 @@ impl<'a> OrderGuard<'a> {
 
         if let Ok(decision) = decision {
             let device = device(&answer).clone();
+            let inherited = Box::pin(self.inherited(decision, &device)).await;
+            let decision = inherited.as_ref().unwrap_or(decision);
+
             let stored = Box::pin(self.store(decision, &device)).await;
             let warnings = stored.unwrap_or_else(|error| vec![error.message().to_owned()]);
             self.warnings.lock().await.extend(warnings);
@@ -220,6 +223,22 @@ impl<'a> OrderGuard<'a> {
         Ok(decision)
     }
 
+    /// The decision with the record of the replaced order, where epochs alone do not lead to it.
+    ///
+    /// A gap between the epochs is a release, which ends a record, or a change of the offline
+    /// allowance, which does not. Only the device's history tells them apart.
+    async fn inherited(&self, decision: &Decision, device: &Device) -> Option<Decision> {
+        let has_gap = decision.documents.contains_key(&device.id)
+            && document_of(&decision.documents, device).is_none();
+        if !has_gap {
+            return None;
+        }
+
+        let detail = self.client.containment_detail(&device.id);
+        let detail = tokio::time::timeout(GUARD_HISTORY_WAIT, detail).await;
+        decision.with_history(device, &detail.ok()?.ok()?.history)
+    }
+
     /// Returns a warning for each spared address.
     async fn store(&self, decision: &Decision, device: &Device) -> Result<Vec<String>, Error> {
         let id = &device.id;
@@ -331,6 +350,20 @@ impl Decision {
         self.documents.get(&device.id).is_some_and(|stored| {
             stored.value.epoch > order.epoch && stored.value.ordered_ms > order.ordered_ms
         })
+    }
+
+    /// A copy in which the order of `device` continues the record of the order before it in
+    /// `history`. `None` if firewalls did not apply that one.
+    pub(super) fn with_history(&self, device: &Device, history: &[Containment]) -> Option<Self> {
+        let epoch = device.containment.epoch.checked_sub(1)?;
+        let replaced = history.iter().find(|order| order.epoch == epoch)?;
+        if replaced.level < ContainLevel::Restrict {
+            return None;
+        }
+
+        let mut decision = self.clone();
+        decision.inherit(device, replaced);
+        Some(decision)
     }
 
     /// Lets the order of `device` continue the record of `interrupted`, as if no other order had

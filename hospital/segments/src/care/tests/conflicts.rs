@@ -39,3 +39,33 @@ fn an_order_that_is_given_again_spares_what_the_interrupted_one_spared() {
     assert_eq!(document.spared["10.3.0.1"], "vent");
     assert_eq!(document.epoch, restored.containment.epoch);
 }
+
+#[test]
+fn an_order_inherits_across_a_change_of_the_allowance_but_not_across_a_release() {
+    let mut hospital = Hospital::new();
+    hospital.add("ecg", "10.3.0.1", "diagnostic");
+    hospital.add("vent", POOL, "life-support");
+    hospital.see("vent", 1);
+    hospital.order("ecg", Isolate, &[]);
+
+    // A change of the allowance raises only the epoch.
+    let mut device = hospital.device("ecg").clone();
+    device.containment.epoch += 1;
+    let mut history = [device.containment.clone()];
+    device.containment.epoch += 1;
+    device.containment.ordered_ms += 1;
+
+    let request = Request {
+        ids: &["ecg".to_owned()],
+        level: Isolate,
+        included: &[],
+    };
+    let decision = decide(&hospital.declarations, request, &Sightings::default()).unwrap();
+    assert!(decision.document(&device, &[]).spared.is_empty());
+
+    let inherited = decision.with_history(&device, &history).unwrap();
+    assert_eq!(inherited.document(&device, &[]).spared["10.3.0.1"], "vent");
+
+    history[0].level = ContainLevel::None;
+    assert!(decision.with_history(&device, &history).is_none());
+}
