@@ -182,8 +182,7 @@ fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_k
     an_address_that_no_host_has_is_not_healthy(&group, member);
     wait_for_fault(&group, "NO_FAILOVER", true);
 
-    gateway(&group, EDGES[0], "upgrade");
-    let _successor = Successor::of(&group, EDGES[0]);
+    let _successor = an_upgrade_is_no_clone(&group, EDGES[0]);
     group.add_route("mon-2", "lab", 2576);
 
     group.processes.remove("node");
@@ -197,6 +196,44 @@ fn a_member_without_the_address_is_ready_also_after_an_upgrade_and_without_the_k
         .network
         .shell(EDGES[0], "ip address add 10.20.0.4/24 dev eth0");
     group.wait_for_answer(EDGES[0]);
+}
+
+/// An open flow keeps the former process running, so both renew leases with one identity.
+fn an_upgrade_is_no_clone(group: &EdgeGroup, edge: &str) -> Successor {
+    let network = &group.network;
+    network.shell(edge, "ip address add 10.20.0.4/24 dev eth0");
+    group.wait_for_answer(edge);
+
+    let mut device = network.within(edge, || TcpStream::connect(FLOATING).expect("a connection"));
+    device.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+    let message = hl7::message("probe", "Doe^Jo");
+    device.write_all(&message).expect("an open flow");
+    assert!(hl7::read_frame(&mut device).expect("an answer").is_some());
+
+    gateway(group, edge, "upgrade");
+    let successor = Successor::of(group, edge);
+
+    // A clone is noticed with the original's next lease.
+    wait::until("the new process has renewed its lease twice", || {
+        (lease_requests(group, edge) >= 3).then_some(())
+    });
+    let status = group.operator("cluster status");
+    assert!(!status.contains("IDENTITY_SHARED"), "{status}");
+    assert!(!status.contains("identity-shared"), "{status}");
+
+    drop(device);
+    network.shell(edge, "ip address delete 10.20.0.4/24 dev eth0");
+    successor
+}
+
+fn lease_requests(group: &EdgeGroup, edge: &str) -> u64 {
+    let request = "curl -q --silent --noproxy 127.0.0.1 http://127.0.0.1:7203/metrics";
+    let page = String::from_utf8(group.network.shell(edge, request)).expect("text");
+
+    page.lines()
+        .filter(|line| line.starts_with("ward_leases_total"))
+        .filter_map(|line| line.rsplit_once(' ')?.1.parse::<u64>().ok())
+        .sum()
 }
 
 fn an_address_that_no_host_has_is_not_healthy(group: &EdgeGroup, member: &str) {

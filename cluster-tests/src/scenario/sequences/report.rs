@@ -200,6 +200,12 @@ pub(super) enum Symptom {
     NoRecovery,
     #[strum(serialize = "the status is good while the pair serves nothing")]
     StatusGood,
+    #[strum(serialize = "a flow fails while a clone of a gateway runs")]
+    CloneStopsFlow,
+    #[strum(serialize = "the status does not show a clone that nobody has confirmed as off")]
+    CloneNotShown,
+    #[strum(serialize = "the status is not good after a clone was confirmed as off")]
+    CloneRemains,
     #[strum(serialize = "a route of the box is not served although all parts work")]
     BoxRouteLost,
     #[strum(serialize = "the status is good while a route of the box is not served")]

@@ -147,6 +147,8 @@ impl Sequence for TrafficSequence {
                 .iter()
                 .map(|name| name.parse().expect("a part's name"));
             violations = self.care.check_outage(&mut self.world, &parts.collect())?;
+        } else if step.kind == Kind::CloneGateway {
+            violations = self.care.check_clone(&mut self.world)?;
         }
 
         let before = self.model.clone();

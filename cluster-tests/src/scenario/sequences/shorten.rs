@@ -39,7 +39,7 @@ impl<R: FnMut(&[Step]) -> Vec<Failure>> Search<R> {
         let Some(last) = self.shortest.steps.last().cloned() else {
             return;
         };
-        if last.kind == Kind::Outage {
+        if matches!(last.kind, Kind::Outage | Kind::CloneGateway) {
             self.try_only(|_, _| false);
         }
 
@@ -120,8 +120,9 @@ impl<R: FnMut(&[Step]) -> Vec<Failure>> Search<R> {
 }
 
 /// Kinds that leave little behind for a later step to meet.
-const SELDOM_NEEDED: [Kind; 5] = [
+const SELDOM_NEEDED: [Kind; 6] = [
     Kind::Outage,
+    Kind::CloneGateway,
     Kind::DiscoveryImport,
     Kind::ServiceAdd,
     Kind::ServiceEdit,

@@ -120,6 +120,9 @@ pub enum Kind {
     /// Parts of the hospital fail together, and are repaired.
     #[strum(serialize = "outage")]
     Outage,
+    /// A copy of the single edge runs on another host, is switched off, and is confirmed as off.
+    #[strum(serialize = "clone-gateway")]
+    CloneGateway,
     /// A step at the bed with a box.
     #[strum(serialize = "inline")]
     Inline(Action),
@@ -160,7 +163,10 @@ impl Kind {
             return matches!(action, AccessAction::Command(_));
         }
 
-        !matches!(self, Self::Address | Self::Outage | Self::Inline(_))
+        !matches!(
+            self,
+            Self::Address | Self::Outage | Self::CloneGateway | Self::Inline(_)
+        )
     }
 
     pub fn is_inline(self) -> bool {

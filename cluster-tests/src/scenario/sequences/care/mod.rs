@@ -1,6 +1,7 @@
 //! The check *care*: a device of life support or unknown criticality loses traffic only if a person
 //! has chosen that for this device, and a pair of edges is no worse than one edge.
 
+mod clone;
 mod expected;
 mod inline;
 mod losses;

@@ -111,7 +111,7 @@ impl Model {
             Kind::Inline(action) => self.inline.apply(action, step),
             Kind::Address => self.change_address(step),
             Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => {}
-            Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage => {}
+            Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage | Kind::CloneGateway => {}
             Kind::Keys(_) | Kind::Access(_) => {}
         }
 

@@ -132,7 +132,7 @@ impl World {
     }
 
     /// Null if the command prints no JSON, as without the node.
-    fn read_json(&self, line: &str) -> Value {
+    pub(super) fn read_json(&self, line: &str) -> Value {
         let output = self.run_once(&format!("{line} --output json"));
 
         serde_json::from_slice(&output.stdout).unwrap_or_default()

@@ -1,5 +1,6 @@
 //! The running hospital of one sequence: its hosts, Ward's processes, and the devices' traffic.
 
+mod clone;
 mod commands;
 mod inline;
 mod install;

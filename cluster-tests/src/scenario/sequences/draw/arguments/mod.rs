@@ -68,6 +68,7 @@ impl<'a> Arguments<'a> {
                 self.one_of(addresses())?
             )),
             Kind::Outage => Some(self.outage()),
+            Kind::CloneGateway => Some(String::new()),
             Kind::Inline(action) => self.inline(action),
             Kind::Keys(_) | Kind::Access(_) => None,
         }
