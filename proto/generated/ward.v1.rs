@@ -5260,6 +5260,8 @@ pub mod cluster_service_client {
             self
         }
         /// Returns the serving node's view of nodes and gateways. Sealed nodes serve this too.
+        /// Since 0.4.0 a node's own identity also gets the fields for operators, except `security` and the
+        /// names of keys.
         pub async fn get_cluster_status(
             &mut self,
             request: impl tonic::IntoRequest<super::GetClusterStatusRequest>,
@@ -5351,6 +5353,8 @@ pub mod cluster_service_server {
     #[async_trait]
     pub trait ClusterService: std::marker::Send + std::marker::Sync + 'static {
         /// Returns the serving node's view of nodes and gateways. Sealed nodes serve this too.
+        /// Since 0.4.0 a node's own identity also gets the fields for operators, except `security` and the
+        /// names of keys.
         async fn get_cluster_status(
             &self,
             request: tonic::Request<super::GetClusterStatusRequest>,

@@ -293,14 +293,6 @@ impl SiemSection {
 }
 
 impl DestinationConfig {
-    /// The folder that it writes to, if it is a file.
-    pub(crate) fn folder(&self) -> Option<&Path> {
-        match &self.target {
-            Target::File(file) => file.path.parent(),
-            Target::Syslog(_) => None,
-        }
-    }
-
     /// Whether it gets the audit logs, which the collector then must be permitted to read.
     #[must_use]
     pub fn has_audit(&self) -> bool {

@@ -235,6 +235,7 @@ impl Declared {
             absences: entry(&self.absences, id),
             collector: self.collector.clone(),
             notices: self.notices.clone(),
+            backups: self.backups.clone(),
             lacks_documents: self.lacks_documents,
             lacks_classes: self.lacks_classes,
             lacks_routes: self.lacks_routes,

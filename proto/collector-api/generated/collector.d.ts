@@ -253,6 +253,8 @@ declare namespace collector {
     firewalls: Firewall[];
     loss_warning: string | null;
     disks: DiskSpace[];
+    version: string | null;
+    program_replaced: boolean | null;
   }
   interface Host {
     address: string;

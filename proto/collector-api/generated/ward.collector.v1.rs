@@ -2466,6 +2466,12 @@ pub struct GetCollectorStatusResponse {
     /// The disks that it writes to; empty for older collectors.
     #[prost(message, repeated, tag = "15")]
     pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
+    /// The release that it runs, such as `0.4.0`; absent from collectors before that.
+    #[prost(string, optional, tag = "20")]
+    pub version: ::core::option::Option<::prost::alloc::string::String>,
+    /// Whether its program file was replaced or removed since it started; absent if that is unknown.
+    #[prost(bool, optional, tag = "21")]
+    pub program_replaced: ::core::option::Option<bool>,
 }
 /// The file system of a folder that a process writes to.
 #[derive(serde::Serialize)]
