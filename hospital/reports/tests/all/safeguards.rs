@@ -62,6 +62,7 @@ fn what_is_unread_or_not_set_up_is_not_presented_as_no_problem() {
     };
     let unread = html(SafeguardSources::default());
     assert_eq!(unread.matches("could not be read").count(), 4);
+    assert!(unread.contains("whether any is open") && unread.contains("whether they work"));
     let unused = html(SafeguardSources {
         segments: Some(Vec::new()),
         routes: Some(Vec::new()),

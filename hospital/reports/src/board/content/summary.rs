@@ -169,9 +169,12 @@ pub(super) fn requests(report: &Report) -> Section {
     }
 }
 
-/// If this or the backups could not be read, the report's warnings say so.
 fn incidents(report: &Report) -> Option<Text> {
-    let cases = report.today.cases?;
+    let request = "Follow up security incidents.";
+    let Some(cases) = report.today.cases else {
+        return Some(Text::new(request, "It is not known whether any is open."));
+    };
+
     let open = count(cases.open, "incident is", "incidents are");
     let overdue = count(cases.overdue_deadlines, "deadline has", "deadlines have");
 
@@ -181,11 +184,11 @@ fn incidents(report: &Report) -> Option<Text> {
         (cases.next_deadline_ms).map(|ms| format!("The next deadline is on {}.", day(ms))),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
-    (!sentences.is_empty()).then(|| Text::new("Follow up security incidents.", sentences.join(" ")))
+    (!sentences.is_empty()).then(|| Text::new(request, sentences.join(" ")))
 }
 
 fn backups(report: &Report) -> Option<Text> {
-    let fact = match report.today.backups? {
+    let fact = match report.today.backups.unwrap_or(AreaState::Unknown) {
         AreaState::Good => return None,
         AreaState::Bad => "They are missing or fail.",
         AreaState::Warning | AreaState::Unused => "They are not made automatically.",
