@@ -16,7 +16,7 @@ use sys::log::Line;
 use tokio::time::Instant;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::reverse_tunnels::{DeviceKey, OfferError, ServerFlow, TunnelOffer};
+use super::reverse_tunnels::{EdgeKey, OfferError, ServerFlow, TunnelOffer};
 use super::{CoreContext, device_of, report};
 use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
 use crate::config::ReverseListener;
@@ -122,7 +122,10 @@ pub(super) async fn serve_offer(
         tunnel.abort(FlowNumber::CONNECTION, RejectReason::Denied.as_str());
         return Ok(());
     };
-    let key = certificate.spki_sha256;
+    let key = EdgeKey {
+        spki_sha256: certificate.spki_sha256,
+        address: tunnel.tcp().peer_addr().ok().map(|peer| peer.ip()),
+    };
     loop {
         let mut offered = match shared.offers.offer(&device, &service, key) {
             Ok(offered) => offered,
@@ -211,7 +214,7 @@ fn move_to_current_runtime(request: Box<ServerFlow>) -> Option<Box<ServerFlow>> 
 async fn serve(
     shared: &CoreContext,
     mut tunnel: Box<Tunnel>,
-    key: DeviceKey,
+    key: EdgeKey,
     mut request: Box<ServerFlow>,
     drain: &Drain,
 ) -> Option<Box<Tunnel>> {
@@ -272,7 +275,7 @@ async fn serve(
 fn after_refusal(
     shared: &CoreContext,
     mut request: Box<ServerFlow>,
-    key: DeviceKey,
+    key: EdgeKey,
     reason: RejectReason,
     drain: &Drain,
 ) {
@@ -294,7 +297,7 @@ fn after_refusal(
 async fn open(
     shared: &CoreContext,
     tunnel: &mut Tunnel,
-    key: DeviceKey,
+    key: EdgeKey,
     number: FlowNumber,
     request: &ServerFlow,
 ) -> Result<OpenResponse, TunnelError> {
@@ -321,7 +324,7 @@ async fn open(
 /// Returns when the edge is late, and another edge could take the flow. The offers of an edge that
 /// is off or frozen look alive for [`OFFER_IDLE_TIMEOUT`], and those of one without a cable to the
 /// devices for ever.
-async fn superseded(shared: &CoreContext, request: &ServerFlow, key: DeviceKey) {
+async fn superseded(shared: &CoreContext, request: &ServerFlow, key: EdgeKey) {
     loop {
         tokio::time::sleep(request.failover_timeout).await;
         if shared.offers.has_other_edge(request, key) {

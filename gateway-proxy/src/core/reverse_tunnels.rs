@@ -2,6 +2,7 @@
 //! was accepted on; what is handed over is the server's connection, once.
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -35,7 +36,7 @@ struct TunnelQueue {
     /// tunnel has ended are closed.
     offers: Mutex<Vec<Offer>>,
     /// The edges with a tunnel on offer or just used. Locked after `offers`.
-    edges: Mutex<HashMap<DeviceKey, EdgeRecord>>,
+    edges: Mutex<HashMap<EdgeKey, EdgeRecord>>,
     offered: AtomicU64,
     /// Its listener was removed. Changed under the lock of `offers`.
     is_over: AtomicBool,
@@ -54,12 +55,18 @@ struct EdgeRecord {
 #[derive(Debug)]
 struct Offer {
     number: u64,
-    key: DeviceKey,
+    key: EdgeKey,
     tunnel: oneshot::Sender<Box<ServerFlow>>,
 }
 
-/// The hash of the key that a tunnel was made with. Each edge of a group has its own for a device.
-pub(super) type DeviceKey = [u8; 32];
+/// Tells apart the edges that offer tunnels for one device.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct EdgeKey {
+    /// Of the key that the tunnel was made with. Each edge of a group has its own for a device.
+    pub(super) spki_sha256: [u8; 32],
+    /// Where the tunnel comes from. A clone has the original's keys, but perhaps not its devices.
+    pub(super) address: Option<IpAddr>,
+}
 
 /// A tunnel's own end of its offer.
 pub(super) struct TunnelOffer {
@@ -78,7 +85,7 @@ pub(super) struct ServerFlow {
     /// Until then it may be assigned to a tunnel, to another one if the first was dead.
     pub(super) until: Instant,
     /// The edges that have refused it, and the last reason.
-    pub(super) refused_by: Vec<DeviceKey>,
+    pub(super) refused_by: Vec<EdgeKey>,
     pub(super) refusal: Option<RejectReason>,
     /// How long the next edge may take to answer while there is another one.
     pub(super) failover_timeout: Duration,
@@ -124,7 +131,7 @@ impl ReverseTunnels {
         &self,
         device: &DeviceId,
         service: &ServiceName,
-        key: DeviceKey,
+        key: EdgeKey,
     ) -> Result<TunnelOffer, OfferError> {
         let waiting = self.find(device, service).ok_or(OfferError::NoListener)?;
         let (tunnel, request) = oneshot::channel();
@@ -204,7 +211,7 @@ impl ReverseTunnels {
     }
 
     /// Lets the tunnels of the edge with this key be used last, until another edge fails.
-    pub(super) fn demote(&self, device: &DeviceId, service: &ServiceName, key: DeviceKey) {
+    pub(super) fn demote(&self, device: &DeviceId, service: &ServiceName, key: EdgeKey) {
         if let Some(waiting) = self.find(device, service) {
             let now = Instant::now();
             let mut edges = waiting.current_edges(&mut waiting.lock(), now);
@@ -213,7 +220,7 @@ impl ReverseTunnels {
     }
 
     /// Whether the connection could still go to another edge than the one with this key.
-    pub(super) fn has_other_edge(&self, request: &ServerFlow, key: DeviceKey) -> bool {
+    pub(super) fn has_other_edge(&self, request: &ServerFlow, key: EdgeKey) -> bool {
         let excluded = [request.refused_by.as_slice(), &[key]].concat();
         let waiting = self.find(&request.info.device, &request.info.service);
 
@@ -256,11 +263,11 @@ impl TunnelQueue {
     }
 
     /// Takes the most recently active tunnel of the best edge that is not `excluded`.
-    fn pop(&self, excluded: &[DeviceKey], now: Instant) -> Option<Offer> {
+    fn pop(&self, excluded: &[EdgeKey], now: Instant) -> Option<Offer> {
         let mut offers = self.lock();
         let mut edges = self.current_edges(&mut offers, now);
 
-        let rank = |key: &DeviceKey| {
+        let rank = |key: &EdgeKey| {
             let edge = edges.get(key).filter(|_| !excluded.contains(key))?;
             Some(edge.failed_at)
         };
@@ -274,7 +281,7 @@ impl TunnelQueue {
         Some(offer)
     }
 
-    fn has_edge_except(&self, excluded: &[DeviceKey]) -> bool {
+    fn has_edge_except(&self, excluded: &[EdgeKey]) -> bool {
         let edges = self.current_edges(&mut self.lock(), Instant::now());
         edges.keys().any(|key| !excluded.contains(key))
     }
@@ -284,7 +291,7 @@ impl TunnelQueue {
         &self,
         offers: &mut Vec<Offer>,
         now: Instant,
-    ) -> MutexGuard<'_, HashMap<DeviceKey, EdgeRecord>> {
+    ) -> MutexGuard<'_, HashMap<EdgeKey, EdgeRecord>> {
         offers.retain(|offer| !offer.tunnel.is_closed());
 
         let mut edges = self.edges.lock().unwrap_or_else(PoisonError::into_inner);
@@ -307,7 +314,14 @@ mod tests {
     use super::*;
     use crate::limits::LOCAL_USER_TIMEOUT;
 
-    const KEY: DeviceKey = [1; 32];
+    const KEY: EdgeKey = EdgeKey {
+        spki_sha256: [1; 32],
+        address: None,
+    };
+    const OTHER: EdgeKey = EdgeKey {
+        spki_sha256: [2; 32],
+        address: None,
+    };
 
     fn offers() -> ReverseTunnels {
         let listener = ReverseListener {
@@ -353,17 +367,17 @@ mod tests {
             !first.waiting.has_edge_except(&[KEY]),
             "it is the only edge"
         );
-        let _others = [[2; 32], KEY].map(offer);
+        let _others = [OTHER, KEY].map(offer);
         assert!(first.waiting.has_edge_except(&[KEY]));
 
         offers.demote(&device, &service, KEY);
         // A PING shows that it reaches the core, not that it reaches the device.
         first.mark_active();
-        let next = |excluded: &[DeviceKey], now| Some(first.waiting.pop(excluded, now)?.number);
+        let next = |excluded: &[EdgeKey], now| Some(first.waiting.pop(excluded, now)?.number);
         let now = Instant::now();
         assert_eq!(next(&[], now), Some(1));
         assert_eq!(next(&[], now), None, "the other is about to offer more");
-        assert_eq!(next(&[[2; 32]], now), Some(0), "the other has refused");
+        assert_eq!(next(&[OTHER], now), Some(0), "the other has refused");
 
         let later = now + OFFER_REFILL_TIME;
         assert_eq!(next(&[KEY], later), None);

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::stream::{FuturesUnordered, StreamExt};
 use gateway_proxy::admission::DeviceTable;
 use gateway_proxy::limits::{OFFERS_IDLE_MAX, OFFERS_PER_ROUTE_MAX, OFFERS_SPARE_MAX};
 use gateway_proxy::timeouts::Timeouts;
@@ -209,6 +210,14 @@ fn only_tunnels_of_the_listener_s_device_are_used() {
 /// Offers a tunnel as the device, without an edge.
 async fn offer(pair: &Pair, device: &Arc<rustls::ClientConfig>, service: &str) -> Box<Tunnel> {
     let tcp = tokio::net::TcpStream::connect(pair.core).await.unwrap();
+    offer_over(tcp, device, service).await
+}
+
+async fn offer_over(
+    tcp: tokio::net::TcpStream,
+    device: &Arc<rustls::ClientConfig>,
+    service: &str,
+) -> Box<Tunnel> {
     let mut tunnel = handshake::connect(tcp, Arc::clone(device)).await.unwrap();
     let service = service.parse().unwrap();
     let offer = ControlFrame::Offer { service };
@@ -337,6 +346,44 @@ fn a_flow_that_is_opened_again_has_another_key() {
     });
     assert_eq!(first.flow, second.flow);
     assert!(first.key != second.key);
+}
+
+// Mutation: edges are told apart by the device's key alone.
+#[test]
+fn a_flow_that_a_clone_refuses_goes_to_the_original() {
+    let (pair, device) = without_certificate();
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
+        let tcp = socket.connect(pair.core).await.unwrap();
+        let mut clone = offer_over(tcp, &device, "back").await;
+        let _server = server(&pair);
+        let Ok(TunnelRequest::Flow(number, refused)) = next_request(&mut clone).await else {
+            panic!("the clone gets no flow");
+        };
+
+        // Once the core refuses an offer as one too many, it has the others.
+        let mut original = Vec::new();
+        for _ in 0..=OFFERS_PER_ROUTE_MAX {
+            original.push(offer(&pair, &device, "back").await);
+        }
+        let requests = original.iter_mut().map(|tunnel| next_request(tunnel));
+        let mut requests: FuturesUnordered<_> = requests.collect();
+        let mut request = requests.next().await.unwrap();
+
+        // On a slow machine the core has stopped waiting for the clone, and the write may fail.
+        let refusal = ControlFrame::OpenRejected {
+            reason: "UPSTREAM_UNREACHABLE".to_owned(),
+            retryable: true,
+        };
+        clone.queue(number, &refusal).unwrap();
+        drop(std::future::poll_fn(|context| clone.poll_flush(context)).await);
+
+        while request.is_err() {
+            request = requests.next().await.unwrap();
+        }
+        assert!(matches!(request, Ok(TunnelRequest::Flow(_, open)) if open.flow == refused.flow));
+    });
 }
 
 fn receives_nothing_for(server: &mut TcpStream, time: Duration) {
