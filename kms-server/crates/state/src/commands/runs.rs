@@ -61,7 +61,12 @@ impl RecordRun {
             known.stated_by = None;
         }
         known.runs.push(self.run.clone());
+
+        let was_cloned = known.is_cloned();
         known.hosts = known.hosts.max(known.runs.len());
+        if known.is_cloned() && !was_cloned {
+            limit_acknowledgements_to_runs(context, &self.gateway_id);
+        }
 
         store(context, &self.gateway_id, known);
         Ok(Outcome::Stored)
@@ -139,6 +144,21 @@ impl AcknowledgeByRun {
         let record = Record::RunAcknowledgements(RunAcknowledgements { epoch, run_ids });
         context.writes.put(id, record);
         Ok(outcome)
+    }
+}
+
+/// A run that has acknowledged a pending order for the whole gateway may have been the clone. That
+/// record would count again once the gateway has one host, or is revoked.
+fn limit_acknowledgements_to_runs(context: &mut ApplyContext<'_>, gateway_id: &str) {
+    let index = context.index;
+    for order in index.containments().filter(|order| !order.is_settled()) {
+        let by_runs = index.run_acknowledgements(&order.device_id, gateway_id);
+        let is_by_run = by_runs.is_some_and(|it| it.epoch == order.epoch);
+
+        if is_by_run && index.acknowledged(&order.device_id, gateway_id) == order.epoch {
+            let id = RecordId::Acknowledgement(order.device_id.clone(), gateway_id.to_owned());
+            context.writes.remove(id);
+        }
     }
 }
 

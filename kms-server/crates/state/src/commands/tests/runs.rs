@@ -155,6 +155,21 @@ fn after_a_statement_only_the_host_that_is_left_counts() {
 }
 
 #[test]
+fn an_early_acknowledgement_of_a_clone_does_not_count_after_a_statement_and_a_restart() {
+    let mut state = ordered();
+    start(&mut state, 2);
+    acknowledge(&mut state, Some(2));
+    rejoin(&mut state, 1);
+
+    confirm(&mut state);
+    start(&mut state, 3);
+    assert!(!is_enforced(&state));
+
+    acknowledge(&mut state, Some(3));
+    assert!(is_enforced(&state));
+}
+
+#[test]
 fn a_false_statement_lasts_until_both_hosts_report() {
     let mut state = cloned();
     confirm(&mut state);
