@@ -61,12 +61,14 @@ pub struct DeviceAccess {
 struct State {
     /// `None` when the KMS does not know the device.
     containment: Option<ContainmentState>,
-    /// That of the two epochs below.
+    /// That of the epochs below.
     generation: Generation,
     /// Orders up to this epoch outlive a restart.
     saved_epoch: u64,
     /// Orders up to this epoch were acknowledged.
     acknowledged: u64,
+    /// Orders up to this epoch need no acknowledgement any more.
+    settled_epoch: u64,
     /// Bounded by the limits of flows.
     flows: HashMap<u64, LiveFlow>,
     next_id: u64,
@@ -268,12 +270,14 @@ impl DeviceAccess {
             state.generation = containment.generation;
             state.saved_epoch = 0;
             state.acknowledged = 0;
+            state.settled_epoch = 0;
         }
 
         // The KMS needs no acknowledgement of a settled order. The flag is cleared, so that it does
         // not count as a change in the comparison below.
         let is_settled = std::mem::take(&mut containment.settled);
         if is_settled {
+            state.settled_epoch = state.settled_epoch.max(containment.epoch);
             state.acknowledged = state.acknowledged.max(containment.epoch);
         }
         if state.containment.as_ref() == Some(&containment) {
@@ -453,6 +457,11 @@ impl DeviceAccess {
         if state.generation == generation {
             state.acknowledged = state.acknowledged.max(epoch);
         }
+    }
+
+    pub(super) fn forget_acknowledgement(&self) {
+        let mut state = self.state();
+        state.acknowledged = state.settled_epoch;
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -131,6 +131,17 @@ impl DeviceTable {
         }
     }
 
+    /// Makes the orders that are not settled due again.
+    pub fn forget_acknowledgements(&self) {
+        for access in self.all() {
+            access.forget_acknowledgement();
+            if access.is_unacknowledged() {
+                self.unacknowledged().insert(access.device().clone());
+                self.0.changed.notify_one();
+            }
+        }
+    }
+
     /// Returns when something more may be due. For one waiter at a time.
     pub async fn changed(&self) {
         self.0.changed.notified().await;

@@ -258,6 +258,9 @@ impl SyncTasks {
 
     /// Acknowledges each order that is enforced, until the KMS has confirmed.
     async fn acknowledge(&self, run: &GatewayRun, predecessors: &DrainingProcesses) {
+        // Beside a clone, what this process has acknowledged in a former run does not count.
+        self.device_table.forget_acknowledgements();
+
         loop {
             let mut due = self.device_table.due();
             // Orders of a former generation are reported instead.

@@ -252,6 +252,23 @@ fn an_order_that_came_while_another_was_acknowledged_stays_due() {
 }
 
 #[test]
+fn a_new_run_acknowledges_an_order_again_until_it_is_settled() {
+    let device_table = device_table();
+    for (settled, due) in [(false, vec![order(1, 1)]), (true, Vec::new())] {
+        let containment = ContainmentState {
+            settled,
+            ..at(1, ContainLevel::Isolate)
+        };
+        device_table.apply(&device(), containment);
+        mark_all_saved(&device_table);
+        device_table.acknowledged(&order(1, 1));
+
+        device_table.forget_acknowledgements();
+        assert_eq!(device_table.due(), due);
+    }
+}
+
+#[test]
 fn a_settled_order_is_not_acknowledged_again() {
     let device_table = device_table();
     let settled = ContainmentState {
