@@ -4,7 +4,10 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Child, Command, Output};
 
+use kms_client::Client;
+use kms_client::model::DocumentKind;
 use serde_json::Value;
+use testkit::wait::until_async;
 
 use crate::archive_queries::field;
 use crate::harness::{Stack, WARD, free_address, refused, wait_for};
@@ -35,8 +38,8 @@ fn enroll(stack: &Stack, token: &Value, out: &Path, options: &[&str]) -> Output 
         .unwrap()
 }
 
-/// Runs the edge with bounds until it has stored its settings.
-fn run_with_bounds(dir: &Path, listen: &str) {
+/// Starts the edge with bounds, and waits until it has stored its settings.
+fn run_with_bounds(dir: &Path, listen: &str) -> Gateway {
     let config = dir.join("gateway.toml");
     let log = dir.join("log");
     let written = fs::read_to_string(&config).unwrap();
@@ -45,11 +48,35 @@ fn run_with_bounds(dir: &Path, listen: &str) {
     fs::write(&config, written + &bounds).unwrap();
     let mut command = Command::new(WARD);
     command.args(["gateway", "--config"]).arg(&config);
-    let _gateway = Gateway(command.stderr(File::create(&log).unwrap()).spawn().unwrap());
+    let gateway = Gateway(command.stderr(File::create(&log).unwrap()).spawn().unwrap());
     wait_for("the copy", || {
         let lines = fs::read_to_string(&log).unwrap();
         lines.contains("copy of the settings stored").then_some(())
     });
+    gateway
+}
+
+/// Stores other settings and reports a run, as a clone does. The edge must restore its own.
+async fn assert_settings_outlast_a_clone(dir: &Path) {
+    let clone = Client::open(dir).unwrap();
+    let kind = DocumentKind::Gateway;
+    let own = clone.document(kind, "edge-9").await.unwrap().unwrap();
+    let other = String::from_utf8_lossy(&own.body).replace("192.0.2.4", "192.0.2.6");
+    let replaced = clone.put_document(kind, "edge-9", other.as_bytes(), own.revision);
+    replaced.await.unwrap();
+
+    let run = clone.begin_run();
+    until_async("the clone's run is recorded", async || {
+        clone.renew_lease().await.ok()?;
+        run.report().await.ok()
+    })
+    .await;
+
+    until_async("the edge stores its settings again", async || {
+        let stored = clone.document(kind, "edge-9").await.ok()??;
+        (stored.body == own.body).then_some(())
+    })
+    .await;
 }
 
 #[test]
@@ -61,7 +88,12 @@ fn stored_settings_are_used_only_after_they_were_seen() {
     let new = stack.dir().join("new");
     assert!(enroll(&stack, &new_token(), &former, &[]).status.success());
     assert!(!former.join("gateway.toml.stored").exists());
-    run_with_bounds(&former, "192.0.2.4");
+
+    let gateway = run_with_bounds(&former, "192.0.2.4");
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    runtime.block_on(assert_settings_outlast_a_clone(&former));
+    drop(gateway);
+
     let revoked = stack.ward(&["cluster", "revoke-gateway", "edge-9"]);
     assert!(revoked.status.success(), "{revoked:?}");
 
@@ -86,7 +118,7 @@ fn stored_settings_are_used_only_after_they_were_seen() {
     let last = shown.lines().last().unwrap();
     assert!(last.contains("Do not start or reboot yet"), "{shown}");
     // Started too early, the host replaces the cluster's copy.
-    run_with_bounds(&new, "192.0.2.5");
+    drop(run_with_bounds(&new, "192.0.2.5"));
     let sha256 = shown.split_whitespace().last().unwrap();
     let accepted = enroll(&stack, &token, &new, &["--accept-settings", sha256]);
     assert!(accepted.status.success(), "{accepted:?}");

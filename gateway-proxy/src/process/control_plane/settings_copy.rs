@@ -16,7 +16,8 @@ use crate::config::{LoadedConfig, RoleConfig};
 use crate::process::{kms_fault, spawn_owned};
 
 impl ControlPlane {
-    /// Updates the copy now, after each reload that changes `file`, and after a restore.
+    /// Updates the copy now, after each reload that changes `file`, after a restore, and when the
+    /// gateway's runs change: a clone may have stored its own settings.
     pub(in crate::process) fn copy_settings(&mut self, file: Arc<ArcSwap<LoadedConfig>>) {
         if !matches!(file.load().meant.role, RoleConfig::Edge(_)) {
             return;
@@ -32,17 +33,18 @@ impl ControlPlane {
 }
 
 async fn copy_loop(client: &Client, file: &ArcSwap<LoadedConfig>) {
+    let cluster_state = || (client.generation(), client.runs_revision());
     let mut backoff = Backoff::new(CHECK_INTERVAL, RETRY_PAUSE_MAX);
     loop {
         let settings = file.load_full();
-        let generation = client.generation();
+        let stored_in = cluster_state();
         if let Err(error) = Box::pin(store(client, &settings)).await {
             kms_fault("the cluster has no current copy of the settings", &error);
             tokio::time::sleep(backoff.next_pause().mul_f64(1.0 + jitter())).await;
             continue;
         }
         backoff.reset();
-        while Arc::ptr_eq(&settings, &file.load_full()) && generation == client.generation() {
+        while Arc::ptr_eq(&settings, &file.load_full()) && stored_in == cluster_state() {
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
