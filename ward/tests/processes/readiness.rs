@@ -71,6 +71,10 @@ fn until_checked(stack: &Stack, expected: &[(&str, &str)]) {
     let areas = Vec::from_iter(expected.iter().map(|(area, _)| *area)).join(",");
     let passes = expected.iter().all(|(_, state)| *state == "good");
 
+    // `ward init` and `ward enroll` give a node this file, and `ward up` does not.
+    let endpoints = |identity: &str| stack.dir().join(identity).join("endpoints.toml");
+    std::fs::copy(endpoints("operator"), endpoints("node-1/tls")).unwrap();
+
     for identity in ["operator", "node-1/tls"] {
         let code = wait_for(&format!("{identity} to find {expected:?}"), || {
             let mut command = stack.verb(&["cluster", "status", "--check", "--only", &areas]);
