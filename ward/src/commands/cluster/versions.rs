@@ -11,9 +11,11 @@ use tokio::time::timeout;
 /// Asks the collector, which does not report to the nodes. `None` if the cluster names none.
 pub(super) async fn of_collector(client: &Client) -> Option<ProgramReport> {
     let lookup = timeout(WAIT_MAX, Box::pin(client.collector_endpoint()));
-    let Ok(Ok(Some(endpoint))) = lookup.await else {
-        return None;
+    let Ok(Ok(registered)) = lookup.await else {
+        // There may be one, so it must not be missing from the list.
+        return Some(ProgramReport::default());
     };
+    let endpoint = registered?;
     let collector = inventory::collector_client(client, &endpoint).ok()?;
 
     let call = Box::pin(collector.get_collector_status(GetCollectorStatusRequest {}));
