@@ -2,7 +2,7 @@
 
 interface SystemItem {
   name: string;
-  state: "good" | "bad" | "warning" | "pending" | "unknown";
+  state: "good" | "bad" | "warning" | "pending" | "unknown" | "unused";
   text: string;
   device: string | null;
 }

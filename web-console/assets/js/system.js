@@ -34,6 +34,7 @@ const HEALTH = {
   warning: ["Warning", "alert", "warn"],
   pending: ["Pending", "pause", "warn"],
   unknown: ["Unknown", "question", "warn"],
+  unused: ["Not set up", "info", "plain"],
 };
 
 /** @type {Record<SystemSection, string>} */

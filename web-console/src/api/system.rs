@@ -53,6 +53,8 @@ enum Label {
     Warning,
     /// A route that a gateway has not confirmed.
     Pending,
+    /// Something optional that the site has not set up.
+    Unused,
     Good,
 }
 
@@ -159,6 +161,10 @@ fn text(subject: &Subject, verdict: &Verdict) -> String {
 
 impl From<&Verdict> for Label {
     fn from(verdict: &Verdict) -> Self {
+        if matches!(verdict.problem(), Some(Problem::ArchivesWithoutStore(_))) {
+            return Self::Unused;
+        }
+
         match verdict.severity() {
             None => Self::Good,
             Some(Severity::Warning) => Self::Warning,
@@ -305,7 +311,7 @@ fn siem(answer: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
     };
     if answer.siem.is_empty() {
         let fact = "nothing is sent to a SIEM; add `[[siem]]` to the collector's settings";
-        return vec![Item::new("", Label::Warning, fact)];
+        return vec![Item::new("", Label::Unused, fact)];
     }
     let mut items = Vec::new();
     for destination in &answer.siem {
@@ -333,6 +339,16 @@ mod tests {
         assert_eq!(label(Problem::NoBackupSchedule), Label::Warning);
         assert_eq!(label(Problem::LeaseUnknown), Label::Unknown);
         assert_eq!(label(Problem::GroupUnserved), Label::Bad);
+    }
+
+    #[test]
+    fn what_a_site_does_not_use_is_a_note_and_what_is_not_known_is_not() {
+        let no_store = Verdict::Problem(Problem::ArchivesWithoutStore(vec!["core".to_owned()]));
+        assert_eq!(Label::from(&no_store), Label::Unused);
+
+        let no_siem = v1::GetCollectorStatusResponse::default();
+        assert_eq!(siem(Some(&no_siem))[0].state, Label::Unused);
+        assert_eq!(siem(None)[0].state, Label::Unknown);
     }
 
     #[test]

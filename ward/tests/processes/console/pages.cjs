@@ -375,8 +375,8 @@ async function systemShowsWhatIsKnownAndRotatesAKeyOnce({ page, running }) {
   assert((await security.boundingBox()).y < (await keys.boundingBox()).y);
   await region("Gateways").getByText("reports that it serves its devices").first().waitFor();
   await region("Routes").getByText("0 failed, 0 pending").waitFor();
-  await page.getByText(/Warnings: [^.]*SIEM/).waitFor();
-  await region("SIEM").getByText("Warning", { exact: true }).waitFor();
+  await region("SIEM").getByText("Not set up", { exact: true }).waitFor();
+  assert.equal(await page.getByText(/Warnings: [^.]*SIEM/).count(), 0);
   await checkAccessibility(page);
   await page.getByRole("button", { name: "Rotate device/mon-1" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Rotate" }).click();
