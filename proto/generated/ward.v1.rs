@@ -4746,6 +4746,10 @@ pub struct GetClusterStatusResponse {
     /// Only for `with_security`, and for operators and nodes; absent from nodes before 0.4.0.
     #[prost(message, optional, tag = "20")]
     pub route_counts: ::core::option::Option<RouteCounts>,
+    /// Whether a network segment is enforced. Sent as `route_counts` is; also absent if the node
+    /// cannot read the segments.
+    #[prost(bool, optional, tag = "21")]
+    pub has_enforced_segments: ::core::option::Option<bool>,
 }
 /// The routes, reverse routes and services of the cluster, by their state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

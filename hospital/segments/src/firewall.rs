@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use collector_api::v1::Firewall;
+use common::status::Status;
 use common::time::date_and_minute;
 use inventory::containment::{covers, drops};
 use ipnet::IpNet;
@@ -150,6 +151,26 @@ pub(super) fn firewalls_of(rules: &Rules, firewalls: &[Firewall]) -> Vec<String>
             .push("No firewall follows it: load `ward segment export` after each change.".into());
     }
     sentences
+}
+
+/// Whether every firewall of a segment has its present rules. Traffic is not considered.
+pub fn loaded_status(rules: &Rules, firewalls: &[Firewall]) -> Status {
+    let own = Vec::from_iter(following(rules, firewalls));
+    let text = firewalls_of(rules, firewalls).join(" ");
+    let is_stale = |firewall: &Firewall| {
+        let loaded = firewall.segments.get(&rules.name);
+        loaded != Some(&rules.document.revision) || !firewall.error.is_empty()
+    };
+
+    if own.iter().any(|it| it.reporting && is_stale(it)) {
+        return Status::bad(text, "");
+    }
+
+    // After its restart, a collector does not list a firewall that is silent.
+    if own.is_empty() || is_lacking(rules, firewalls) {
+        return Status::unknown(text);
+    }
+    Status::observed_now(text)
 }
 
 #[must_use]

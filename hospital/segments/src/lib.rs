@@ -40,7 +40,9 @@ pub use check::{Blocked, Check, NOT_SEEN, Subnet, subnets_without_segment};
 pub use crossing::{Crossing, addresses_of, addresses_to_stop, load_traffic};
 pub use document::{load_declared, load_orders, load_plan, load_segments, store_segment};
 pub use entry::{Direction, Permit, Transport, describe_entry};
-pub use firewall::{FirewallEffect, FirewallState, containment_effect, firewall_warning};
+pub use firewall::{
+    FirewallEffect, FirewallState, containment_effect, firewall_warning, loaded_status,
+};
 pub use kms_client::documents::{Segment, SegmentEntry};
 pub use plan::{OrderDocuments, Plan, Segments};
 pub use rules::{Connection, ReverseEnd, RouteEnd, Rules};

@@ -231,3 +231,24 @@ fn a_device_that_may_be_life_support_is_filtered_only_if_it_is_named() {
     let by_class = |it: &mut Segment| it.less_critical.push("d".into());
     assert!(is_filtered("", by_class) && !is_filtered("life-support", by_class));
 }
+
+#[test]
+fn a_segment_is_loaded_only_if_each_of_its_firewalls_reports_its_last_change() {
+    let plan = plan(&[]);
+    let rules = plan.segment("icu").unwrap();
+    let revision = rules.document.revision;
+    let firewall = |reporting, loaded: u64, error: &str| Firewall {
+        reporting,
+        segments: [("icu".to_owned(), loaded)].into(),
+        error: error.to_owned(),
+        ..Firewall::default()
+    };
+    let beside_a_good_one =
+        |other| crate::loaded_status(rules, &[firewall(true, revision, ""), other]);
+
+    assert!(beside_a_good_one(firewall(true, revision, "")).is_good());
+    assert!(beside_a_good_one(firewall(true, revision + 1, "")).is_bad());
+    assert!(beside_a_good_one(firewall(true, revision, "nft failed")).is_bad());
+    assert!(!beside_a_good_one(firewall(false, revision, "")).is_good());
+    assert!(!crate::loaded_status(rules, &[]).is_good());
+}

@@ -8,6 +8,7 @@ use common::reason::Reason;
 use ward_proto::admin::v1::{
     DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
 };
+use ward_proto::documents::v1::Segment;
 use ward_proto::v1::{Document, ListDocumentsRequest, ListDocumentsResponse};
 
 use crate::api::context::NodeContext;
@@ -169,6 +170,26 @@ pub(crate) fn confirmed_time_ms(node: &NodeContext) -> u64 {
         parse_time_ms(body.expose())
     });
     time_ms.unwrap_or(0)
+}
+
+/// For callers that may not read documents. `None` if a segment cannot be read.
+pub(crate) fn has_enforced_segments(node: &NodeContext) -> Option<bool> {
+    let first = key(DocumentKind::Segment, "");
+    let stored: Vec<_> = node.replica.read(|index| {
+        let all = index.documents(&first);
+        all.map(|(name, it)| (name.to_owned(), it.clone()))
+            .collect()
+    });
+
+    for (name, document) in stored {
+        let path = RecordPath::document(&key(DocumentKind::Segment, &name));
+        let body = node.crypto.open_record(&path, &document.sealed).ok()?;
+        let segment: Segment = serde_json::from_slice(body.expose()).ok()?;
+        if segment.enforced_ms != 0 {
+            return Some(true);
+        }
+    }
+    Some(false)
 }
 
 fn parse_time_ms(body: &[u8]) -> Option<u64> {

@@ -13,16 +13,18 @@ pub enum Area {
     Seals,
     Gateways,
     Routes,
-    /// The rules on the hosts of gateways.
+    /// The rules on the hosts of gateways. The tool adds those of enforced segments.
     Firewalls,
     Backups,
     Disks,
     Ledgers,
     Versions,
+    /// It does not report to the nodes, so the tool asks it.
+    Collector,
 }
 
 impl Area {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Quorum,
         Self::Seals,
         Self::Gateways,
@@ -32,6 +34,7 @@ impl Area {
         Self::Disks,
         Self::Ledgers,
         Self::Versions,
+        Self::Collector,
     ];
 
     /// Its name in options and JSON.
@@ -47,6 +50,7 @@ impl Area {
             Self::Disks => "disks",
             Self::Ledgers => "ledgers",
             Self::Versions => "versions",
+            Self::Collector => "collector",
         }
     }
 
@@ -62,6 +66,7 @@ impl Area {
             Self::Disks => "each node and gateway reported enough space",
             Self::Ledgers => "each archive agrees with its anchor in the cluster",
             Self::Versions => "all nodes and gateways run the same version",
+            Self::Collector => "it answered",
         }
     }
 }

@@ -86,7 +86,7 @@ fn check(expected: &str, change: impl FnOnce(&mut GetClusterStatusResponse)) {
     let health = Health::assess(&status, 2);
 
     let mut found = Vec::new();
-    for area in Area::ALL {
+    for area in Area::ALL.into_iter().filter(|it| *it != Area::Collector) {
         let state = health.area(area, |id| id.to_string()).state;
         if state != AreaState::Good {
             found.push(format!("{} {}", area.as_str(), state.as_str()));

@@ -49,6 +49,7 @@ pub struct Health {
     disks: ClusterDisks,
     findings: Findings,
     programs: ClusterPrograms,
+    has_enforced_segments: Option<bool>,
 }
 
 impl Health {
@@ -70,6 +71,7 @@ impl Health {
             verdicts,
             disks,
             programs: ClusterPrograms::reported(status),
+            has_enforced_segments: status.has_enforced_segments,
             backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
         }
     }
@@ -121,6 +123,12 @@ impl Health {
     #[must_use]
     pub fn programs(&self) -> &ClusterPrograms {
         &self.programs
+    }
+
+    /// False only if the node has reported that no network segment is enforced.
+    #[must_use]
+    pub fn may_have_enforced_segments(&self) -> bool {
+        self.has_enforced_segments != Some(false)
     }
 
     /// The verdict on a gateway, also on one that has never announced itself.

@@ -92,6 +92,17 @@ fn until_checked(stack: &Stack, expected: &[(&str, &str)]) {
     }
 }
 
+fn the_check_fails_while_the_collector_is_stopped(stack: &Stack) {
+    for (signal, code) in [(Signal::STOP, 1), (Signal::CONT, 0)] {
+        kill_process(stack.pid("collector").unwrap(), signal).unwrap();
+        wait_for(&format!("the check to exit with {code}"), || {
+            let mut command = stack.verb(&["cluster", "status", "--check", "--only", "collector"]);
+            command.arg("--data-dir").arg(stack.dir().join("operator"));
+            (command.output().unwrap().status.code() == Some(code)).then_some(())
+        });
+    }
+}
+
 pub(crate) fn address(stack: &Stack, file: &str, [table, key]: [&str; 2]) -> SocketAddr {
     let text = std::fs::read_to_string(stack.dir().join(file)).unwrap();
     let settings: toml::Table = text.parse().unwrap();
@@ -127,8 +138,16 @@ fn a_process_that_cannot_do_its_job_is_named() {
     until_printed(&stack, "route list", "in force");
     until_served(node, "/metrics", &["\nward_gateways_unhealthy 0"]);
     until_all_agree(&stack, &console, true);
-    let working = ["quorum", "seals", "gateways", "routes", "ledgers"];
+    let working = [
+        "quorum",
+        "seals",
+        "gateways",
+        "routes",
+        "firewalls",
+        "ledgers",
+    ];
     until_checked(&stack, &working.map(|area| (area, "good")));
+    the_check_fails_while_the_collector_is_stopped(&stack);
 
     signal("node-1", Signal::STOP);
     until_served(collector, "/ready", &[" 503 ", "the cluster"]);

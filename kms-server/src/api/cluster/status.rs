@@ -164,6 +164,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         groups: Vec::new(),
         security: None,
         route_counts: None,
+        has_enforced_segments: None,
         leader_contact: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,

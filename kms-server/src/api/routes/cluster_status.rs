@@ -4,6 +4,7 @@ use ward_proto::v1::{GetClusterStatusRequest, GetClusterStatusResponse};
 
 use super::list::counts;
 use crate::api::cluster::status::{is_for_operations, outages_in, status};
+use crate::api::documents::has_enforced_segments;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 
@@ -19,6 +20,7 @@ pub(crate) async fn with_routes(
         // The status must work when nothing else does. Without counts, the routes are unknown.
         let outages = outages_in(&call.node, &response);
         response.route_counts = counts(&call.node, &outages).ok();
+        response.has_enforced_segments = has_enforced_segments(&call.node);
     }
     Ok(response)
 }

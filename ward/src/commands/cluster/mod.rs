@@ -3,6 +3,7 @@
 pub(crate) mod archive_format;
 pub(crate) mod backups;
 pub(crate) mod check;
+mod collector_report;
 pub(crate) mod confirm_time;
 mod disks;
 mod failed_routes;

@@ -35,10 +35,9 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Re
     let names = NodeNames::load(&global.data_dir)?;
 
     let name_of = |id| name(names.number_of(id), id);
-    let check = arguments.evaluate(&report.health, client.id().role(), &name_of);
+    let check = Box::pin(arguments.evaluate(&client, &report.health, &name_of)).await;
     let mut view = StatusView::new(report, review.warnings, &names);
 
-    // A check is polled, so it makes no audited read.
     if let Some(check) = check {
         let result = check.result();
         view.check = Some(check);

@@ -2,25 +2,15 @@
 
 use std::time::Duration;
 
-use collector_api::v1::GetCollectorStatusRequest;
 use common::text::first_of;
 use common::version::{ProgramReport, RESTART_REMEDY, by_program};
 use kms_client::Client;
-use tokio::time::timeout;
+
+use super::collector_report::CollectorReport;
 
 /// Asks the collector, which does not report to the nodes. `None` if the cluster names none.
 pub(super) async fn of_collector(client: &Client) -> Option<ProgramReport> {
-    let lookup = timeout(WAIT_MAX, Box::pin(client.collector_endpoint()));
-    let Ok(Ok(registered)) = lookup.await else {
-        // There may be one, so it must not be missing from the list.
-        return Some(ProgramReport::default());
-    };
-    let endpoint = registered?;
-    let collector = inventory::collector_client(client, &endpoint).ok()?;
-
-    let call = Box::pin(collector.get_collector_status(GetCollectorStatusRequest {}));
-    let status = timeout(WAIT_MAX, call).await.ok().and_then(Result::ok);
-    Some(status.as_ref().map(ProgramReport::from).unwrap_or_default())
+    CollectorReport::load(client, WAIT_MAX).await.program()
 }
 
 /// A paragraph with a line for each program, and the processes that run it.

@@ -1,0 +1,131 @@
+//! What only the collector knows: its own state, and that of the firewalls of segments.
+
+use std::time::Duration;
+
+use collector_api::v1::{GetCollectorStatusRequest, GetCollectorStatusResponse};
+use common::disk::DiskReport;
+use common::error::Error;
+use common::status::Status;
+use common::version::ProgramReport;
+use kms_client::Client;
+use kms_client::health::{Health, Verdict, disk_verdict};
+use net::identity::Role;
+use segments::{Plan, load_segments, loaded_status};
+use tokio::time::timeout;
+
+/// The result of asking the collector for its status.
+pub(super) enum CollectorReport {
+    Unregistered,
+    /// Why there is no answer. There may be a collector.
+    Missing(Status),
+    Answered(Box<GetCollectorStatusResponse>),
+}
+
+impl CollectorReport {
+    /// `wait` limits each of the two calls.
+    pub(super) async fn load(client: &Client, wait: Duration) -> Self {
+        if client.id().role() != Role::Operator {
+            return Self::Missing(Status::unknown(NEEDS_OPERATOR));
+        }
+
+        let endpoint = match within(wait, Box::pin(client.collector_endpoint())).await {
+            Ok(Some(endpoint)) => endpoint,
+            Ok(None) => return Self::Unregistered,
+            Err(why) => {
+                return Self::Missing(Status::unknown(format!("its address was not read: {why}")));
+            }
+        };
+
+        let call = Box::pin(async {
+            let collector = inventory::collector_client(client, &endpoint)?;
+            collector
+                .get_collector_status(GetCollectorStatusRequest {})
+                .await
+        });
+        match within(wait, call).await {
+            Ok(answer) => Self::Answered(Box::new(answer)),
+            Err(why) => Self::Missing(Status::bad(why, "run `ward doctor` on its host")),
+        }
+    }
+
+    /// Whether it answers. `None`, here and below, if none is registered.
+    pub(super) fn availability(&self) -> Option<Verdict> {
+        match self {
+            Self::Unregistered => None,
+            Self::Missing(status) => Some(status.clone().into()),
+            Self::Answered(_) => Some(Status::observed_now("it answered").into()),
+        }
+    }
+
+    pub(super) fn disks(&self) -> Option<Verdict> {
+        match self {
+            Self::Unregistered => None,
+            Self::Missing(_) => Some(Status::unknown("it has not reported its disks").into()),
+            Self::Answered(answer) => {
+                let reports: Vec<_> = answer.disks.iter().map(DiskReport::from).collect();
+                Some(disk_verdict(&reports))
+            }
+        }
+    }
+
+    pub(super) fn program(&self) -> Option<ProgramReport> {
+        match self {
+            Self::Unregistered => None,
+            Self::Missing(_) => Some(ProgramReport::default()),
+            Self::Answered(answer) => Some(ProgramReport::from(&**answer)),
+        }
+    }
+
+    /// Whether it runs the installed program, in the version of the nodes.
+    pub(super) fn version(&self, health: &Health) -> Option<Verdict> {
+        let program = self.program()?;
+        let is_as_nodes = health.programs().nodes.values().any(|it| *it == program);
+        let text = program.to_string();
+
+        let status = match program.is_replaced {
+            None => Status::unknown(text),
+            Some(false) if is_as_nodes => Status::observed_now(text),
+            Some(_) => Status::bad(text, "install the version of the nodes, and restart it"),
+        };
+        Some(status.into())
+    }
+
+    /// A named verdict on the firewalls of each enforced segment.
+    pub(super) async fn segments(&self, client: &Client, wait: Duration) -> Vec<(String, Verdict)> {
+        let unknown =
+            |why: &str| vec![("segments".to_owned(), Verdict::from(Status::unknown(why)))];
+        if client.id().role() != Role::Operator {
+            return unknown(NEEDS_OPERATOR);
+        }
+
+        let read = Box::pin(async { Plan::of_segments(&load_segments(client).await?) });
+        let plan = match within(wait, read).await {
+            Ok(plan) => plan,
+            Err(why) => return unknown(&why),
+        };
+
+        let mut verdicts = Vec::new();
+        for rules in plan.segments.iter().filter(|it| it.is_enforced()) {
+            let Self::Answered(answer) = self else {
+                return unknown("their firewalls report to the collector, and none answers");
+            };
+            let status = loaded_status(rules, &answer.firewalls);
+            verdicts.push((format!("segment {}", rules.name), Verdict::from(status)));
+        }
+        verdicts
+    }
+}
+
+/// The error is for people.
+async fn within<T>(
+    wait: Duration,
+    call: impl Future<Output = Result<T, Error>>,
+) -> Result<T, String> {
+    match timeout(wait, call).await {
+        Ok(result) => result.map_err(|error| error.message().to_owned()),
+        Err(_) => Err(format!("no answer within {} s", wait.as_secs())),
+    }
+}
+
+pub(super) const NEEDS_OPERATOR: &str =
+    "only an operator can check this; name the folder of a viewer with --data-dir";
