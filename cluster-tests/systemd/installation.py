@@ -56,6 +56,7 @@ class Installation:
         self._lose_first_node()
         self._add_box_after_harden()
         self._upgrade_after_harden()
+        self._change_while_box_is_off()
         self._lose_all_nodes()
 
     def _install(self) -> None:
@@ -135,7 +136,7 @@ class Installation:
         is_refused = "ward node remove 1" in output and changes(output) == 0
         require(is_refused, "an emptied first node gets no new cluster")
 
-        self._ward("alice", "node remove 1 --yes")
+        self._ward("alice", "node remove 1")
         self._play("replace-node", AS_ALICE, "--limit=kms-1,kms-2")
         status = site.status()
         has_joined = status["cluster_id"] == cluster and status["failure_tolerance"] == 1
@@ -169,6 +170,18 @@ class Installation:
 
         self._monitor.wait_for_answers()
         self._site.wait_until_well()
+
+    def _change_while_box_is_off(self) -> None:
+        site = self._site
+        site.hosts.pop("box-1").shut_down()
+        before = site.programs()
+
+        site.variables["ward_ports"] = [LAB_PORT, 6661]
+        output = self._play("box-off", must_fail=True)
+        require("NOT in this run: box-1" in output, "a box that is off is named, and stops nothing")
+
+        self._ward("alice", f"route edit mon-1 --listen {FLOATING}:6661 --wait=60")
+        require(site.programs() == before, "wider bounds apply without a restart")
 
     def _lose_all_nodes(self) -> None:
         site = self._site

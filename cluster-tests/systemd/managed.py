@@ -131,7 +131,8 @@ class Site:
             return subprocess.Popen(
                 [*self.control.prefix, "ansible-playbook", "-i", inventory, *arguments],
                 cwd=release / "ansible",
-                env={**os.environ, **control_variables()},
+                # No secret may reach a journal, even where ansible.cfg is not read.
+                env={**os.environ, **control_variables(), "ANSIBLE_NO_TARGET_SYSLOG": "false"},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

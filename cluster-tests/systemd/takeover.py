@@ -56,6 +56,7 @@ class Takeover:
             list(pool.map(self._set_up_bed, (1, 2, 3)))
 
         self._refuse_shorter_retention()
+        self._refuse_without_backup()
         self._interrupt()
         self._stop_at_broken_box()
         self._finish()
@@ -128,6 +129,12 @@ class Takeover:
         output = self._play("retention", "--extra-vars=ward_archive_keep_days=30", must_fail=True)
         is_refused = "ward_confirm=true" in output and changes(output) == 0
         require(is_refused, "a shorter retention than the core's needs a confirmation")
+
+    def _refuse_without_backup(self) -> None:
+        variables = "--extra-vars=ward_operator_options=--data-dir=/nobody ward_wait_seconds=5"
+        output = self._play("no-backup", variables, must_fail=True)
+        is_refused = "No verified backup" in output and not any(map(self._has_package, NODES))
+        require(is_refused, "nothing is upgraded without a backup")
 
     def _interrupt(self) -> None:
         playbook = self._site.start_playbook("interrupted", self._release, "site.yml")

@@ -65,7 +65,7 @@
       vars: {ward_service: gateway}
 
 - name: Boxes
-  hosts: boxes
+  hosts: boxes:&ward_answering
   serial: "{{ ward_box_batches | default([1, '10%', '25%']) }}"
   any_errors_fatal: true
   become: true

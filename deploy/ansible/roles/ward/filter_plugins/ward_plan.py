@@ -135,6 +135,8 @@ class Plan:
             invite=["--role", "node"],
             enroll=["--host", address, "--seal", "/etc/ward/seal/root"],
             addresses=list(addresses.values()),
+            ops=addresses.get("ops"),
+            former_ops=self._present("node").get("listen", {}).get("ops"),
         )
 
     def _add_collector(self) -> None:

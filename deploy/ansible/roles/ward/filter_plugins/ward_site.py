@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import json
+import math
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -138,12 +139,11 @@ def keepalived(shipped: str, pair: Table, router_id: int, has_floating_mac: bool
     return text
 
 
-def is_backed_up(status: str) -> bool:
-    """Whether the JSON of `ward cluster status` shows a verified backup with every change."""
-    backups = json.loads(status or "{}").get("backups")
-    if not backups or backups["failure"]:
-        return False
-    return bool(backups["verified_through_ms"]) and backups["unsaved_changes"] == 0
+def is_backed_up(metrics: str) -> bool:
+    """Whether a node's metrics show a verified backup with every change."""
+    values = dict(re.findall(r"^ward_backup_(\w+) (\S+)$", metrics, flags=re.MULTILINE))
+    is_verified = math.isfinite(float(values.get("verified_age_seconds", "inf")))
+    return is_verified and values.get("failing") == "0" and values.get("unsaved_changes") == "0"
 
 
 class FilterModule:

@@ -1,6 +1,6 @@
 ---
 - name: Save a backup of the cluster
-  when: inventory_hostname == ward_site.member
+  when: inventory_hostname == ward_site.member and not ward_site.is_new
   block:
     - name: Save the cluster as an administrator
       ansible.builtin.command: >-
@@ -10,25 +10,18 @@
       become: true
       become_user: "{{ ward_operator_user }}"
       register: ward_saved
-      changed_when: ward_saved.rc == 0
+      changed_when: ward_saved.rc | default(1) == 0
       # The first operator may be revoked, and an upgrade should need no person's key.
       failed_when: false
 
     - name: Otherwise require a scheduled backup with every change
-      ansible.builtin.command: "{{ ward_cluster_status }}"
-      register: ward_status
-      changed_when: false
-      until: ward_status.stdout | ward_is_backed_up
-      retries: "{{ ward_wait_seconds | int // 5 }}"
-      delay: 5
-      when: ward_saved.rc != 0
-  rescue:
-    - name: Stop without a backup
-      ansible.builtin.fail:
-        msg: >-
-          No scheduled backup is known to be current, and `ward backup save` has failed. Repair the
-          backups, or name an administrator with ward_operator_options.
-          {{ ward_saved.stderr | default('') }}
+      ansible.builtin.include_tasks: await_backup.yml
+      vars:
+        ward_ops: "{{ ward_plan.services.node.former_ops }}"
+        ward_advice: >-
+          Repair the scheduled backups, or name an administrator with ward_operator_options.
+          `ward backup save` has failed: {{ ward_saved.stderr | default('') }}
+      when: ward_saved.rc | default(1) != 0
 
 - name: Save a backup of the collector
   ansible.builtin.command:

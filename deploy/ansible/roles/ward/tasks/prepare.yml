@@ -6,6 +6,12 @@
     ward_selected: "{{ query('inventory_hostnames', ansible_limit | default('all')) }}"
   run_once: true # noqa: run-once[task]
 
+# Otherwise a box that is off could be the whole first batch.
+- name: Note that the host answers
+  ansible.builtin.group_by:
+    key: ward_answering
+  changed_when: false
+
 - name: Compare the host with the inventory
   ansible.builtin.set_fact:
     ward_found: "{{ ward_survey.stdout | from_json }}"

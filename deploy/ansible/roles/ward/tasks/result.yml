@@ -2,13 +2,11 @@
 - name: Report on the whole installation
   when: not ansible_check_mode and inventory_hostname == ward_site.member
   block:
-    - name: Wait until a backup has every change
-      ansible.builtin.command: "{{ ward_cluster_status }}"
-      register: ward_status
-      changed_when: false
-      until: ward_status.stdout | ward_is_backed_up
-      retries: "{{ ward_wait_seconds | int // 5 }}"
-      delay: 5
+    - name: Require a backup
+      ansible.builtin.import_tasks: await_backup.yml
+      vars:
+        ward_ops: "{{ ward_plan.services.node.ops }}"
+        ward_advice: All other steps of this run are done.
 
     # What it finds, such as a box that is switched off, need not be a failure of this run.
     - name: Check the cluster

@@ -6,7 +6,13 @@
       ansible.builtin.include_tasks: package.yml
       when: ward_found.version != ward_version
 
-    - name: Copy the files that the settings name
+    - name: Create the folders of the files that the settings name
+      ansible.builtin.command:
+        cmd: install -d -o ward -g ward -m 700 {{ item | quote }}
+        creates: "{{ item }}"
+      loop: "{{ ward_files | map(attribute='dest') | map('dirname') | unique }}"
+
+    - name: Copy those files
       ansible.builtin.copy:
         src: "{{ item.src }}"
         dest: "{{ item.dest }}"
