@@ -127,6 +127,14 @@ fn read_as_viewer(stack: &Stack, id: &str) {
     }
     let command = format!("--data-dir {} case timeline {id}", viewer.display());
     expect(stack, 1, &command, "clinical-engineer and auditor");
+
+    // The status is denied too, but a viewer must be able to follow a rotation of the authority.
+    let certificate = || std::fs::read(viewer.join("cert.pem")).unwrap();
+    let before = certificate();
+    let command = format!("--data-dir {} ca status", viewer.display());
+
+    expect(stack, 1, &command, "your own certificate was renewed");
+    assert_ne!(certificate(), before);
 }
 
 fn close_twice_at_once(stack: &Stack, id: &str) {

@@ -17,7 +17,7 @@ use serde::Serialize;
 use self::status::StatusView;
 use crate::arguments::GlobalOptions;
 use crate::client::{client, identity_dir};
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::known_authorities;
 use crate::output::{Output, print, print_note};
 use crate::security_warnings;
@@ -115,7 +115,7 @@ impl WaitArguments {
 pub(crate) async fn run(global: &GlobalOptions, verb: AuthorityVerb) -> Result<(), Failure> {
     let client = client(global)?;
     let rotation = match verb {
-        AuthorityVerb::Status => renewed_status(&client).await?,
+        AuthorityVerb::Status => status_for_any_role(global, &client).await?,
         AuthorityVerb::Prepare => {
             take_step(&client, AuthorityStep::Prepare, RotationOptions::default()).await?
         }
@@ -139,6 +139,27 @@ pub(crate) async fn run(global: &GlobalOptions, verb: AuthorityVerb) -> Result<(
         print_note(line);
     }
     print(global.format(), &StatusView::of(rotation)?)
+}
+
+/// Renews also for a caller who may not read the status, whom `retire` would otherwise lock out.
+async fn status_for_any_role(
+    global: &GlobalOptions,
+    client: &Client,
+) -> Result<AuthorityRotation, Failure> {
+    let denial = match renewed_status(client).await {
+        Err(failure) if *failure.reason() == Reason::DENIED => failure,
+        result => return result,
+    };
+
+    // A login is repeated, not renewed.
+    if identity_dir(global)?.is_login() {
+        return Err(denial);
+    }
+
+    Err(match client.renew_certificate().await {
+        Ok(()) => denial.and("your own certificate was renewed, which needs no permission"),
+        Err(error) => denial.and(format!("your own certificate was not renewed: {error}")),
+    })
 }
 
 async fn take_step(
