@@ -98,12 +98,15 @@ function totals({ totals: counts, protections, status }) {
 }
 
 /**
- * Of enrolled devices, as in the board's report: an unknown host may only have been scanned.
+ * Of enrolled devices: an unknown host may only have been scanned. Unknown protection lowers the
+ * share, since a box that does not report may pass plain text.
  * @param {OverviewData["protections"]} counts
  */
 function share(counts) {
   const safe = (counts.all_the_way ?? 0) + (counts.all_but_last_metre ?? 0);
-  const all = safe + (counts.plaintext ?? 0) + (counts.past_ward ?? 0);
+  const known = safe + (counts.plaintext ?? 0) + (counts.past_ward ?? 0);
+  const unknown = counts.not_known ?? 0;
+  const all = known + unknown;
   const percent = all ? Math.floor((100 * safe) / all) : 0;
   const bar = svg(
     "svg",
@@ -111,11 +114,12 @@ function share(counts) {
     svg("rect", { width: percent, height: 4 }),
   );
   const label = h("b", {}, icon("lock"), "Protected");
-  const detail = `${number(safe)} of ${number(all)} sending devices`;
+  const suffix = unknown ? `, ${number(unknown)} not known` : " devices";
+  const detail = `${number(safe)} of ${number(all)}${suffix}`;
   return h(
     "a",
     { class: "total wide", href: devicesUrl({ sort: "protection" }) },
-    h("strong", {}, all ? `${percent}\u202f%` : "–"),
+    h("strong", {}, known ? `${percent}\u202f%` : "–"),
     h("span", {}, label, h("small", {}, detail), bar),
   );
 }
