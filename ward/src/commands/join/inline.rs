@@ -209,12 +209,14 @@ fn check_installation(root: &Path, out: &Path) -> Result<(), Failure> {
         let sentence = format!("the units of a box need --out {}", home.display());
         return Err(refusal(sentence));
     }
-    let has_nft = Command::new("nft").arg("--version").output().is_ok();
+
+    let is_absent = |program: &&str| Command::new(program).arg("-V").output().is_err();
     let missing = UNITS.into_iter().find(|unit| !has_unit(root, unit));
     let missing = missing.or((!root.join(STATE).is_dir()).then_some("/var/lib/ward"));
-    match missing.or((!has_nft).then_some("nft")) {
+    match missing.or_else(|| ["nft", "tc"].into_iter().find(is_absent)) {
         Some(missing) => Err(refusal(format!(
-            "this host lacks {missing}; install Ward's package, nftables and systemd-networkd"
+            "this host lacks {missing}; install Ward's package, nftables, iproute2 (or iproute-tc) \
+             and systemd-networkd"
         ))),
         None => Ok(()),
     }
