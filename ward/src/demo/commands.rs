@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::broken;
 use super::stack::ward;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 
 /// Gives a server the name under which lists and the console show it.
 pub(super) async fn add_service(
@@ -41,15 +41,46 @@ pub(super) async fn add_route(
     }
 }
 
-/// Runs the tool with `line`, split at blanks, and `more`; returns its output.
+/// Runs the tool with `line`, split at blanks, and `more`; returns its output. Retries after a
+/// temporary error, such as a timeout on a busy machine.
 pub(super) async fn run(dir: &Path, line: &str, more: &[&str]) -> Result<String, Failure> {
     let arguments: Vec<&str> = line.split(' ').chain(more.iter().copied()).collect();
-    let output = ward(dir, &arguments).await?;
-    if !output.succeeded {
-        return Err(broken(format!("`ward {line}` failed: {}", output.stderr)));
+    let begun = sys::clock::monotonic();
+
+    loop {
+        let output = ward(dir, &arguments).await?;
+        if output.succeeded {
+            return Ok(output.stdout);
+        }
+
+        if !is_temporary(&output.stderr) || begun.elapsed() > TIMEOUT {
+            return Err(broken(format!("`ward {line}` failed: {}", output.stderr)));
+        }
+        sleep(RETRY_INTERVAL).await;
     }
-    Ok(output.stdout)
+}
+
+/// Decides by the code in `error[CODE]`, which is stable, and not by the sentence.
+fn is_temporary(stderr: &str) -> bool {
+    stderr
+        .lines()
+        .filter_map(|line| line.strip_prefix("error[")?.split_once("]: "))
+        .any(|(code, sentence)| Failure::new(Reason::parse(code), sentence).may_pass())
 }
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_temporary_errors_are_retried() {
+        let stderr = |code| format!("a note\n{}", Failure::new(Reason::parse(code), "failed"));
+
+        assert!(is_temporary(&stderr("UNAVAILABLE")));
+        assert!(!is_temporary(&stderr("DENIED")));
+        assert!(!is_temporary(""));
+    }
+}
