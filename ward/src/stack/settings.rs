@@ -354,7 +354,7 @@ const RULES_STAY: &str =
     "# Only the rules in [archive] are yours to edit: all but mode and dir stay.\n";
 
 const LIMITS_STAY: &str =
-    "# Only store_max_mib, oui_file and [[siem]] are yours to add here: they stay.\n";
+    "# Only store_max_mib, oui_file, [bounds] and [[siem]] are yours to add here: they stay.\n";
 
 fn to_toml(value: &impl Serialize) -> Result<String, Failure> {
     toml::to_string(value).map_err(|error| not_written(&error))

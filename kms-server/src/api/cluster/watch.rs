@@ -149,7 +149,7 @@ impl Watcher {
         let message = self.next_message().await;
         // Checked for every message, not only for the first.
         let mut accepted = check_caller(&self.node, &self.caller);
-        // The resync that sealing causes is still sent: it makes caches drop their keys.
+        // The resync that sealing causes is still sent: caches then mark their keys as stale.
         if !matches!(message, Ok(Message::Resync(_))) {
             accepted = accepted.and_then(|()| self.node.check_manual_seal());
         }

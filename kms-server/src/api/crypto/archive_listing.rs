@@ -4,7 +4,7 @@ use common::archive_read::Purpose;
 use envelope::context::{EncryptionContext, reserved};
 use ward_proto::v1::{self, AuthorizeArchiveListingRequest, AuthorizeArchiveListingResponse};
 
-use super::{PendingResponse, archive_read, single_use, use_key};
+use super::{PendingResponse, archive_read, one_item_attributes, use_key};
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
@@ -37,7 +37,7 @@ pub(crate) async fn authorize(
     record.order = (!read.reason.is_empty()).then(|| format!("reason={}", read.reason));
     let permitted = call.audited(record, |barrier, record| {
         let action = Action::UnwrapDataKey;
-        let attributes = single_use(&context);
+        let attributes = one_item_attributes(&context);
         let used = use_key(call, barrier, action, Some(&key), attributes, record)?;
         archive_read::authorize(call, &used, Some(&read))?;
         // Only the state of the whole key counts: objects may be under any of its versions.

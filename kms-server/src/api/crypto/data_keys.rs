@@ -15,8 +15,8 @@ use ward_proto::v1::{
 };
 
 use super::{
-    PendingResponse, archive_read, begin_record, early_record, open_failed, single_use, use_key,
-    use_key_of_blob,
+    PendingResponse, archive_read, begin_record, early_record, one_item_attributes, open_failed,
+    use_key, use_key_of_blob,
 };
 use crate::api::error::ApiError;
 use crate::api::key_lookup::{self, AuthorizedKey, ResolvedKey, VersionLookup};
@@ -208,7 +208,8 @@ pub(crate) async fn unwrap_data_key(
     let unwrapping = call.audited(record, |barrier, record| {
         let action = Action::UnwrapDataKey;
         let wrapped = &request.wrapped;
-        let used = use_key_of_blob(call, barrier, action, wrapped, single_use(&context), record)?;
+        let attributes = one_item_attributes(&context);
+        let used = use_key_of_blob(call, barrier, action, wrapped, attributes, record)?;
         archive_read::authorize(call, &used, record.read.as_deref())?;
 
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;

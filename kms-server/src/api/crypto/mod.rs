@@ -45,7 +45,7 @@ pub(crate) async fn encrypt(
     let record = begin_record(call, Action::Encrypt, &context);
     let sealed = call.audited(record, |barrier, record| {
         let key = request.key.as_ref();
-        let attributes = single_use(&context);
+        let attributes = one_item_attributes(&context);
         let used = use_key(call, barrier, Action::Encrypt, key, attributes, record)?;
         let usable = used.key.usable_for_encryption(KeyUsage::EncryptDecrypt)?;
         let crypto = &call.node.crypto;
@@ -82,7 +82,7 @@ pub(crate) async fn decrypt(
     // of its success or failure.
     let decryption = call.audited(record, |barrier, record| {
         let blob = &request.blob;
-        let attributes = single_use(&context);
+        let attributes = one_item_attributes(&context);
         let used = use_key_of_blob(call, barrier, Action::Decrypt, blob, attributes, record)?;
         let usable = used.key.usable(KeyUsage::EncryptDecrypt)?;
 
@@ -161,7 +161,7 @@ async fn move_blob(
     // Wait until this node knows every revocation that the cluster has confirmed.
     let barrier = call.barrier().await?;
 
-    let attributes = single_use(source_context);
+    let attributes = one_item_attributes(source_context);
     let action = Action::ReEncryptFrom;
     let from = use_key_of_blob(call, &barrier, action, blob, attributes, &mut records.from)?;
 
@@ -175,7 +175,7 @@ async fn move_blob(
         &barrier,
         Action::ReEncryptTo,
         Some(&destination),
-        single_use(context),
+        one_item_attributes(context),
         &mut records.to,
     )?;
 
@@ -326,7 +326,7 @@ fn open_failed() -> ApiError {
 }
 
 /// What policies see of a use of one item.
-fn single_use(encryption: &EncryptionContext) -> RequestAttributes<'_> {
+fn one_item_attributes(encryption: &EncryptionContext) -> RequestAttributes<'_> {
     RequestAttributes::Use {
         encryption,
         count: 1,
