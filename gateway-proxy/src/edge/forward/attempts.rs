@@ -76,8 +76,9 @@ impl ForwardToCore {
 
     /// Offers a device's flow to one core gateway, and forwards it to its end if the core accepts.
     ///
-    /// An idle tunnel from the pool is used if there is one. If that tunnel turns out to be dead
-    /// before any of the device's bytes were sent, the offer is repeated once on a new tunnel.
+    /// An idle tunnel from the pool is used if there is one. If that tunnel breaks before the core
+    /// has answered and before any of the device's bytes were sent, the offer is repeated once on
+    /// a new tunnel. A tunnel that merely stays silent counts as a refusal.
     ///
     /// `Ended` is final. After every other outcome the caller may try another core.
     async fn open_at(
@@ -131,7 +132,8 @@ impl ForwardToCore {
                 .await;
 
             match retry {
-                // An idle tunnel can die unnoticed while the core is healthy.
+                // An idle tunnel can die unnoticed while the core is healthy. The new key keeps the
+                // core from confusing this offer with the first, which it may have received.
                 RetryDecision::Fresh => {
                     open.key = ResumeKey::random();
                     let fresh = core.pool.connector().dial(core.timeout);

@@ -326,6 +326,7 @@ impl Evaluation<'_> {
             Some(advisory) if self.is_unread(finding, advisory, former, row) => {
                 Status::unknown("its advisory was not read whole; see `ward advisory feeds`")
             }
+            // Only a part number from the maker's catalogue is left, which the advisory lacks.
             Some(advisory) if self.has_lost_name(advisory, row) => {
                 Status::unknown("only the order number of its model is known")
             }
