@@ -165,6 +165,14 @@ class Installation:
 
     def _upgrade_after_harden(self) -> None:
         self._release = build_release(self._program, revision=2)
+        index = self._release / "apt/InRelease"
+        signed = index.read_text()
+
+        index.write_text(signed.replace("\nDate:", "\nNote: changed\nDate:"))
+        output = self._play("bad-signature", "--limit=kms-2", must_fail=True)
+        require("BADSIG" in output, "a release that was changed after signing is refused")
+
+        index.write_text(signed)
         self._play("upgrade")
         require(self._site.runs(self._release), "an upgrade needs no administrator")
 

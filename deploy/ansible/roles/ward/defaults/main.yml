@@ -15,7 +15,6 @@ ward_ports: []
 ward_group:
 ward_floating:
 ward_floating_mac: true
-ward_router_id: 87
 ward_device_port:
 ward_console_options:
 ward_files: []

@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import time
+import urllib.request
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -222,6 +223,14 @@ class Gateway(Service):
         check_gateway(self.request["tolerated_faults"])
 
 
+class Collector(Service):
+    """Is healthy once it reaches the cluster and can write its store."""
+
+    def check_health(self) -> None:
+        without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        without_proxy.open(f"http://{self.request['ops']}/ready", timeout=10).close()
+
+
 class Console(Service):
     """Has options instead of settings, which only its start checks."""
 
@@ -309,8 +318,8 @@ def run(*command: str, stdin: str = "") -> str:
 
 def main(request: str) -> None:
     name = sys.argv[1]
-    kinds = {"node": Node, "gateway": Gateway, "console": Console, "keepalived": Keepalived}
-    service = kinds.get(name, Service)(name, json.loads(request))
+    kinds = {kind.__name__.lower(): kind for kind in Service.__subclasses__()}
+    service = kinds[name](name, json.loads(request))
 
     try:
         service.apply()

@@ -81,6 +81,8 @@ class Plan:
         for name in ("ports", "server_networks"):
             if not isinstance(options[name], list):
                 yield f"Write ward_{name} as a list, in brackets."
+        if bool(options["ports"]) != bool(options["server_networks"]):
+            yield "Set both ward_ports and ward_server_networks, or neither."
 
         if "boxes" in self.groups and self._is_new("gateway") and not options["device_port"]:
             yield "Set ward_device_port to the port of the device's cable, such as eth1."
@@ -141,13 +143,16 @@ class Plan:
 
     def _add_collector(self) -> None:
         address = f"{self.host['address']}:7300"
-        initial = {"listen": address, "ops": {"listen": "127.0.0.1:7303"}}
-        settings = self._add_settings("collector", initial, self._ops(7303))
+        # The check of its health needs that listener.
+        ops = self._present("collector").get("ops", {"listen": "127.0.0.1:7303"})
+        managed = {"ops": ops, **self._ops(7303)}
+        settings = self._add_settings("collector", {"listen": address}, managed)
 
         self.services["collector"].update(
             invite=["collector", "--role", "app"],
             enroll=["--role", "app"],
             register=[address, "--audit"] if "siem" in settings else [address],
+            ops=settings["ops"]["listen"],
             data_dir=settings.get("data_dir", f"{STATE}/collector"),
         )
 
@@ -211,6 +216,7 @@ class Plan:
         pair = [it for it in self._hosts_in("edges") if it["floating"] == self.host["floating"]]
         self.pair = {
             "floating": str(floating),
+            "router_id": self.host["router_id"],
             "interface": self.found["interfaces"].get(self.host["address"]),
             "peers": [host["address"] for host in pair if host != self.host],
         }
@@ -220,6 +226,14 @@ class Plan:
             self.problems.append(f"Set ward_address to this host's own in {floating.network}.")
         if not self.pair["peers"]:
             self.problems.append(f"Give a second edge the ward_floating {floating}.")
+
+        # The id is part of the MAC address, so two pairs would take each other's traffic.
+        for host in self._hosts_in("edges"):
+            address = (host["floating"] or "").partition("/")[0]
+            is_near = _is_ipv4(address) and ipaddress.IPv4Address(address) in floating.network
+            if is_near and (host["router_id"] == self.host["router_id"]) != (host in pair):
+                self.problems.append(f"Give each pair its own ward_router_id: see {host['id']}.")
+
         return str(floating.ip)
 
     def _add_gateway(self, role: str, initial: Table, managed: Table) -> None:

@@ -15,6 +15,8 @@ Table = Mapping[str, Any]
 
 GROUPS = ("nodes", "collector", "cores", "edges", "boxes", "console")
 METRICS_PORTS = {"nodes": 7103, "cores": 7203, "edges": 7203, "boxes": 7203, "collector": 7303}
+# That of the package's keepalived.conf.
+ROUTER_ID = 87
 
 
 def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) -> Table:
@@ -88,6 +90,7 @@ def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
             "address": address,
             "metrics": variables.get("ward_metrics_address", address if is_scraped else None),
             "floating": variables.get("ward_floating"),
+            "router_id": int(variables.get("ward_router_id", ROUTER_ID)),
         }
     return hosts
 
@@ -115,9 +118,10 @@ def prometheus(present: Table) -> Table:
     return {**present, "rule_files": rules, "scrape_configs": jobs}
 
 
-def keepalived(shipped: str, pair: Table, router_id: int, has_floating_mac: bool) -> str:
+def keepalived(shipped: str, pair: Table, has_floating_mac: bool) -> str:
     """Writes a host's own values into the keepalived.conf of the package."""
     floating = ipaddress.IPv4Interface(pair["floating"])
+    router_id = pair["router_id"]
     peers = "".join(f"        {peer}\n" for peer in pair["peers"])
     replacements = {
         r"^\$INTERFACE=.*": f"$INTERFACE={pair['interface']}",

@@ -14,7 +14,7 @@
     ward_request:
       settings: >-
         {{ ward_keepalived.content | b64decode
-           | ward_keepalived(ward_plan.pair, ward_router_id | int, ward_floating_mac | bool) }}
+           | ward_keepalived(ward_plan.pair, ward_floating_mac | bool) }}
       folders: []
       files: []
       wait_seconds: "{{ ward_wait_seconds }}"

@@ -43,6 +43,7 @@
           folders: "{{ ward_plan.services[ward_service].folders }}"
           files: "{{ ward_files | map(attribute='dest') | list }}"
           addresses: "{{ ward_plan.services[ward_service].addresses | default([]) }}"
+          ops: "{{ ward_plan.services[ward_service].ops | default('') }}"
           wait_seconds: "{{ ward_wait_seconds }}"
           # keepalived follows, and is then checked.
           tolerated_faults: >-
