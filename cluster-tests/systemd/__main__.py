@@ -33,7 +33,7 @@ PLAYBOOK_TOOLS = {
     "ssh": "openssh-client",
     "gpg": "gnupg",
     "openssl": "openssl",
-    "storescu": "dcmtk",
+    "dump2dcm": "dcmtk",
 }
 
 

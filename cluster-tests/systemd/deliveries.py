@@ -11,6 +11,10 @@ from network import Namespace
 from processes import Failure, run, start, wait_until
 from traffic import ACKNOWLEDGEMENT, MESSAGE, NAME, Address, in_background, read_message, serve
 
+# Those of DCMTK. pynetdicom has programs of the same names.
+STORESCP = "/usr/bin/storescp"
+STORESCU = "/usr/bin/storescu"
+
 PACS_PORT = 11112
 # All have the same length, so that one can replace another in a DICOM file.
 NUMBERS = itertools.count(100_000_001)
@@ -26,7 +30,7 @@ class Servers:
 
         Path("images").mkdir()
         options = ["--fork", "--disable-host-lookup", "--output-directory", "images"]
-        start(Path("storescp.log"), *machine.prefix, "storescp", *options, str(PACS_PORT))
+        start(Path("storescp.log"), *machine.prefix, STORESCP, *options, str(PACS_PORT))
 
     def received(self) -> list[int]:
         return self._messages + [int(path.suffix[1:]) for path in Path("images").iterdir()]
@@ -43,7 +47,7 @@ class Sender:
 
     def __init__(self) -> None:
         self.acknowledged: list[int] = []
-        # Connections that have failed after the one before, or they themselves, had an answer.
+        # Failures after an answer. Further attempts that fail are part of the same one.
         self.resets = 0
         self.longest_pause_seconds = 0.0
         self._answered = 0.0
@@ -117,7 +121,7 @@ class Scanner(Sender):
         for number in NUMBERS:
             image.write_bytes(template.replace(TEMPLATE_NUMBER.encode(), b"%d" % number))
             try:
-                run(*device.prefix, "storescu", *options, SERVER, str(PACS_PORT), image)
+                run(*device.prefix, STORESCU, *options, SERVER, str(PACS_PORT), image)
                 self._record_answer(number)
             except Failure:
                 self._record_failure()

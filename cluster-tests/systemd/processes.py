@@ -68,6 +68,9 @@ def confine() -> None:
         sys.exit(_run_confined())
 
     os.chdir(os.environ[FOLDER_VARIABLE])
+    # A host inherits the disks of those before it, and must release one that is unmounted here.
+    # `unshare` has made all mounts private, so nothing propagates to this machine.
+    run("mount", "--make-rshared", "/")
     run("mount", "-t", "tmpfs", "-o", "mode=755", "run", "/run")
     # The kernel refuses to mount cgroup2 directly on another mount of it.
     run("mount", "-t", "tmpfs", "cgroups", CGROUPS)

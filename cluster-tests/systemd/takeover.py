@@ -158,7 +158,8 @@ class Takeover:
         fault.write_text("[Service]\nExecStartPre=/bin/false\n")
         site.assign("boxes", "box-2", ward_wait_seconds=15)
 
-        output = self._play("broken", must_fail=True)
+        # With a healthy box in its batch: Ansible stops by itself where a whole batch fails.
+        output = self._play("broken", "--extra-vars=ward_box_batches=2", must_fail=True)
         is_named = "fatal: [box-2]" in output and "ward-gateway-rules-follow" in output
         require(is_named, "the next run continues, and stops at the broken box")
         require(not self._has_package("box-3"), "the box after it is not touched")
