@@ -55,12 +55,14 @@ class Takeover:
         with ThreadPoolExecutor() as pool:
             list(pool.map(self._set_up_bed, (1, 2, 3)))
 
+        starts = self._starts_of_boxes()
         self._refuse_shorter_retention()
         self._refuse_without_backup()
         self._interrupt()
         self._stop_at_broken_box()
         self._finish()
         self._report()
+        require(self._starts_of_boxes() == starts, "no box was rebooted, or its gateway restarted")
 
     def _set_up_nodes(self) -> None:
         site = self._site
@@ -194,6 +196,10 @@ class Takeover:
         for uplink in self._uplinks:
             uplink.check_complete()
         require(not any(it.frames for it in self._uplinks), "no name has crossed an uplink")
+
+    def _starts_of_boxes(self) -> list[str]:
+        query = "systemctl show --property=InvocationID ward-gateway"
+        return [self._site.hosts[name].shell(query) for name in BOXES]
 
     def _has_package(self, name: str) -> bool:
         return self._site.hosts[name].package_version() == version_of(self._release)

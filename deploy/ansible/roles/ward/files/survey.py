@@ -6,6 +6,7 @@ import json
 import os
 import platform
 import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -41,7 +42,7 @@ def main(share: str) -> None:
         "unpackaged": [str(path) for path in unpackaged if path.is_file()],
         "programs": [name for name in PROGRAMS if shutil.which(name)],
         "interfaces": interfaces(),
-        "has_bridge": Path("/sys/class/net/ward0").exists(),
+        "is_box_in_use": is_box_in_use(),
         "has_share": has_share(share),
         "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
     }
@@ -68,8 +69,13 @@ def package() -> dict[str, str]:
 def is_unfinished_box(settings: str) -> bool:
     """`ward enroll --inline` enables the units after it has stored the certificate."""
     is_enabled = (UNITS / "multi-user.target.wants/ward-gateway.service").is_symlink()
-    has_run = Path("/sys/class/net/ward0").exists()
-    return "[inline]" in settings.splitlines() and not is_enabled and not has_run
+    return "[inline]" in settings.splitlines() and not is_enabled and not is_box_in_use()
+
+
+def is_box_in_use() -> bool:
+    """Either sign forbids a reboot, which would cut the device off."""
+    has_bridge = any(name == "ward0" for _, name in socket.if_nameindex())
+    return has_bridge or succeeds("systemctl", "is-active", "ward-gateway")
 
 
 def cluster() -> dict[str, Any] | None:

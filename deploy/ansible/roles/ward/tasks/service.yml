@@ -29,7 +29,7 @@
 
     - name: Reboot a new box, which creates its bridge
       ansible.builtin.reboot:
-      when: ward_service == 'gateway' and 'boxes' in group_names and not ward_found.has_bridge
+      when: ward_service == 'gateway' and 'boxes' in group_names and not ward_found.is_box_in_use
 
     - name: Apply settings and program, and wait until the service is healthy
       ansible.builtin.command:
