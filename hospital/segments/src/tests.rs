@@ -243,12 +243,12 @@ fn a_segment_is_loaded_only_if_each_of_its_firewalls_reports_its_last_change() {
         error: error.to_owned(),
         ..Firewall::default()
     };
-    let beside_a_good_one =
+    let with_a_good_one =
         |other| crate::loaded_status(rules, &[firewall(true, revision, ""), other]);
 
-    assert!(beside_a_good_one(firewall(true, revision, "")).is_good());
-    assert!(beside_a_good_one(firewall(true, revision + 1, "")).is_bad());
-    assert!(beside_a_good_one(firewall(true, revision, "nft failed")).is_bad());
-    assert!(!beside_a_good_one(firewall(false, revision, "")).is_good());
+    assert!(with_a_good_one(firewall(true, revision, "")).is_good());
+    assert!(with_a_good_one(firewall(true, revision + 1, "")).is_bad());
+    assert!(with_a_good_one(firewall(true, revision, "nft failed")).is_bad());
+    assert!(!with_a_good_one(firewall(false, revision, "")).is_good());
     assert!(!crate::loaded_status(rules, &[]).is_good());
 }

@@ -19,13 +19,13 @@ use crate::v1::{GatewayCondition, GatewayStatus, GetClusterStatusResponse, Ledge
 
 /// All problems, and the areas in which something was seen to work.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Findings {
-    problems: Vec<Finding>,
+pub(super) struct AreaResults {
+    problems: Vec<AreaProblem>,
     confirmed: BTreeSet<Area>,
 }
 
 #[derive(Clone, Debug)]
-struct Finding {
+struct AreaProblem {
     area: Area,
     owner: Owner,
     problem: Problem,
@@ -40,7 +40,7 @@ enum Owner {
     Named(String),
 }
 
-impl Findings {
+impl AreaResults {
     pub(super) fn collect(
         status: &GetClusterStatusResponse,
         verdicts: &BTreeMap<Subject, Verdict>,
@@ -93,12 +93,12 @@ impl Findings {
     }
 
     pub(super) fn lasting_backup_problems(&self) -> AreaVerdict {
-        let is_lasting = |finding: &&Finding| {
+        let is_lasting = |found: &&AreaProblem| {
             let awaits_next_backup = matches!(
-                finding.problem,
+                found.problem,
                 Problem::UnsavedChanges(_) | Problem::UnsavedKeys { .. }
             );
-            finding.area == Area::Backups && !awaits_next_backup
+            found.area == Area::Backups && !awaits_next_backup
         };
 
         let found = self.problems.iter().filter(is_lasting).collect();
@@ -108,7 +108,7 @@ impl Findings {
     fn sum_up(
         &self,
         area: Area,
-        mut found: Vec<&Finding>,
+        mut found: Vec<&AreaProblem>,
         name_of: impl Fn(u64) -> String,
     ) -> AreaVerdict {
         found.sort_by_key(|it| Reverse(it.problem.severity()));
@@ -138,7 +138,7 @@ impl Findings {
             Verdict::Good(_) | Verdict::Problem(Problem::NoAutomaticSeal) => {
                 self.confirmed.insert(area);
             }
-            Verdict::Problem(problem) => self.problems.push(Finding {
+            Verdict::Problem(problem) => self.problems.push(AreaProblem {
                 area,
                 owner: owner.clone(),
                 problem,
@@ -224,7 +224,7 @@ impl Findings {
     }
 }
 
-impl Finding {
+impl AreaProblem {
     fn text(&self, name_of: &impl Fn(u64) -> String) -> String {
         let problem = &self.problem;
         let text = match &self.owner {

@@ -98,25 +98,25 @@ fn check(expected: &str, change: impl FnOnce(&mut GetClusterStatusResponse)) {
 #[test]
 fn each_problem_fails_its_own_area() {
     check("", |_| {});
-    check("quorum warning", |it| it.nodes[2].voter = false);
-    check("seals bad", |it| {
-        it.manual_seal = Some(v1::ManualSeal::default())
+    check("quorum warning", |status| status.nodes[2].voter = false);
+    check("seals bad", |status| {
+        status.manual_seal = Some(v1::ManualSeal::default())
     });
-    check("routes bad", |it| {
-        it.route_counts.as_mut().unwrap().failed = 1
+    check("routes bad", |status| {
+        status.route_counts.as_mut().unwrap().failed = 1
     });
-    check("disks bad", |it| report(it).disks = disks(0));
-    check("ledgers bad", |it| {
-        report(it).set_ledger(LedgerState::Diverged)
+    check("disks bad", |status| report(status).disks = disks(0));
+    check("ledgers bad", |status| {
+        report(status).set_ledger(LedgerState::Diverged)
     });
-    check("versions warning", |it| {
-        it.nodes[1].program = program("0.5.0", false)
+    check("versions warning", |status| {
+        status.nodes[1].program = program("0.5.0", false)
     });
-    check("versions warning", |it| {
-        report(it).rules_program = program("0.4.0", true)
+    check("versions warning", |status| {
+        report(status).rules_program = program("0.4.0", true)
     });
-    check("backups bad", |it| {
-        it.nodes[2].backup_status = Some(Status::bad("it has no [backup]", "").into());
+    check("backups bad", |status| {
+        status.nodes[2].backup_status = Some(Status::bad("it has no [backup]", "").into());
     });
 }
 
@@ -137,42 +137,45 @@ fn a_gateway_s_fault_fails_the_gateways_unless_it_is_a_risk_of_another_area() {
             effect: effect.to_owned(),
             ..v1::GatewayFault::default()
         };
-        check(expected, |it| report(it).faults.push(fault));
+        check(expected, |status| report(status).faults.push(fault));
     }
 }
 
 #[test]
 fn what_was_not_seen_is_unknown() {
-    check("quorum bad, routes unknown", |it| it.health = None);
-    check("seals unknown", |it| it.seal_status = None);
-    check("routes unknown", |it| it.route_counts = None);
-    check("routes unknown", |it| {
-        it.route_counts.as_mut().unwrap().pending = 1
+    check("quorum bad, routes unknown", |status| status.health = None);
+    check("seals unknown", |status| status.seal_status = None);
+    check("routes unknown", |status| status.route_counts = None);
+    check("routes unknown", |status| {
+        status.route_counts.as_mut().unwrap().pending = 1
     });
-    check("backups unknown", |it| it.nodes[2].backup_status = None);
-    check("ledgers unknown", |it| {
-        report(it).set_ledger(LedgerState::Unspecified)
+    check("backups unknown", |status| {
+        status.nodes[2].backup_status = None
+    });
+    check("ledgers unknown", |status| {
+        report(status).set_ledger(LedgerState::Unspecified)
     });
     check(
         "gateways bad, firewalls unknown, disks unknown, ledgers unknown, versions unknown",
-        |it| it.gateways[0].health.as_mut().unwrap().heard_ms = 20_000,
+        |status| status.gateways[0].health.as_mut().unwrap().heard_ms = 20_000,
     );
 }
 
 #[test]
 fn what_the_site_does_not_use_passes() {
-    check("routes unused", |it| {
-        it.route_counts = Some(v1::RouteCounts::default())
+    check("routes unused", |status| {
+        status.route_counts = Some(v1::RouteCounts::default())
     });
-    check("ledgers unused", |it| {
-        report(it).set_ledger(LedgerState::NoArchive)
+    check("ledgers unused", |status| {
+        report(status).set_ledger(LedgerState::NoArchive)
     });
-    check("gateways unused, firewalls unused, ledgers unused", |it| {
-        it.gateways.clear()
-    });
-    check("", |it| it.lacks_automatic_seal = Some(true));
-    check("", |it| {
-        it.backups.as_mut().unwrap().archives_without_store = vec!["core-1".to_owned()];
+    check(
+        "gateways unused, firewalls unused, ledgers unused",
+        |status| status.gateways.clear(),
+    );
+    check("", |status| status.lacks_automatic_seal = Some(true));
+    check("", |status| {
+        status.backups.as_mut().unwrap().archives_without_store = vec!["core-1".to_owned()];
     });
 }
 

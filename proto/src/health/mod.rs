@@ -29,7 +29,7 @@ use common::status::Status;
 use common::text::first_of;
 
 pub use self::area::{Area, AreaState, AreaVerdict};
-use self::check::Findings;
+use self::check::AreaResults;
 pub use self::disks::{ClusterDisks, disk_verdict};
 pub use self::floating::{UnassignedAddresses, holders};
 pub use self::gateways::gateway_runs;
@@ -47,7 +47,7 @@ pub struct Health {
     verdicts: BTreeMap<Subject, Verdict>,
     backup_coverage: Option<BackupCoverage>,
     disks: ClusterDisks,
-    findings: Findings,
+    area_results: AreaResults,
     programs: ClusterPrograms,
     has_enforced_segments: Option<bool>,
 }
@@ -67,7 +67,7 @@ impl Health {
         verdicts.extend(seals::assess(status));
 
         Self {
-            findings: Findings::collect(status, &verdicts, &disks),
+            area_results: AreaResults::collect(status, &verdicts, &disks),
             verdicts,
             disks,
             programs: ClusterPrograms::reported(status),
@@ -79,13 +79,13 @@ impl Health {
     /// The verdict on a whole area. `name_of` names a node by its member id.
     #[must_use]
     pub fn area(&self, area: Area, name_of: impl Fn(u64) -> String) -> AreaVerdict {
-        self.findings.verdict(area, name_of)
+        self.area_results.verdict(area, name_of)
     }
 
     /// Whether backups work, for summaries. Changes that wait for the next one do not count.
     #[must_use]
     pub fn backups(&self) -> AreaVerdict {
-        self.findings.lasting_backup_problems()
+        self.area_results.lasting_backup_problems()
     }
 
     /// All verdicts, in the order of [`Subject`].

@@ -5,6 +5,7 @@ use std::time::Duration;
 use collector_api::v1::{GetCollectorStatusRequest, GetCollectorStatusResponse};
 use common::disk::DiskReport;
 use common::error::Error;
+use common::reason::Reason;
 use common::status::Status;
 use common::version::ProgramReport;
 use kms_client::Client;
@@ -31,7 +32,8 @@ impl CollectorReport {
         let endpoint = match within(wait, Box::pin(client.collector_endpoint())).await {
             Ok(Some(endpoint)) => endpoint,
             Ok(None) => return Self::Unregistered,
-            Err(why) => {
+            Err(error) => {
+                let why = error.message();
                 return Self::Missing(Status::unknown(format!("its address was not read: {why}")));
             }
         };
@@ -44,7 +46,10 @@ impl CollectorReport {
         });
         match within(wait, call).await {
             Ok(answer) => Self::Answered(Box::new(answer)),
-            Err(why) => Self::Missing(Status::bad(why, "run `ward doctor` on its host")),
+            Err(error) => Self::Missing(Status::bad(
+                error.message(),
+                "run `ward doctor` on its host",
+            )),
         }
     }
 
@@ -101,7 +106,7 @@ impl CollectorReport {
         let read = Box::pin(async { Plan::of_segments(&load_segments(client).await?) });
         let plan = match within(wait, read).await {
             Ok(plan) => plan,
-            Err(why) => return unknown(&why),
+            Err(error) => return unknown(error.message()),
         };
 
         let mut verdicts = Vec::new();
@@ -116,14 +121,16 @@ impl CollectorReport {
     }
 }
 
-/// The error is for people.
 async fn within<T>(
     wait: Duration,
     call: impl Future<Output = Result<T, Error>>,
-) -> Result<T, String> {
+) -> Result<T, Error> {
     match timeout(wait, call).await {
-        Ok(result) => result.map_err(|error| error.message().to_owned()),
-        Err(_) => Err(format!("no answer within {} s", wait.as_secs())),
+        Ok(result) => result,
+        Err(_) => {
+            let message = format!("no answer within {} s", wait.as_secs());
+            Err(Error::new(Reason::Deadline, message))
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The runs of a gateway, by which the cluster notices several hosts with one identity
 //! (docs/adr/0105-cloned-gateways.md).
 
-use std::net::IpAddr;
+use core::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
