@@ -255,7 +255,7 @@ async fn a_sole_administrator_s_risk_is_accepted_only_with_exactly_one_spare() {
     let all = alice.security_review().await.unwrap().warnings;
     assert!(all.iter().any(|it| it.id == "alone-policies"));
 
-    let grant = r#"permit (principal == Ward::Operator::"monitor",
+    let grant = r#"@id("grant") permit (principal == Ward::Operator::"monitor",
         action == Ward::Action::"DeleteBackup", resource);"#;
     alice.put_policy("grant", grant).await.unwrap();
     assert_eq!(alone(&alice).await, ["alone-destruction"]);
