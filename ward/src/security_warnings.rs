@@ -11,6 +11,7 @@ pub(crate) struct Entry {
     pub(crate) text: String,
     pub(crate) remedy: String,
     pub(crate) is_accepted: bool,
+    is_about_one_person: bool,
 }
 
 /// An entry for each warning, for JSON and pipes, which keep the released form.
@@ -33,6 +34,7 @@ pub(crate) fn combined(warnings: &[SecurityWarning]) -> Vec<Entry> {
         entries.push(Entry {
             id: COMBINED_ID.to_owned(),
             text,
+            remedy: format!("{} {SOLE_OPTION}", first.remedy),
             ..entry(first)
         });
     }
@@ -50,11 +52,35 @@ pub(crate) fn combined(warnings: &[SecurityWarning]) -> Vec<Entry> {
 
 /// A line for each warning, and a remedy once after all that share it.
 pub(crate) fn text(warnings: &[SecurityWarning]) -> String {
-    let entries = if screen::get().is_some() {
+    lines(for_output(warnings))
+}
+
+/// As `text`, without the advice to apply two-person rules, which could lock out one person.
+pub(crate) fn text_for_sole_administrator(warnings: &[SecurityWarning]) -> String {
+    lines(
+        for_output(warnings)
+            .into_iter()
+            .map(with_sole_remedy)
+            .collect(),
+    )
+}
+
+fn with_sole_remedy(mut entry: Entry) -> Entry {
+    if entry.is_about_one_person {
+        SOLE_REMEDY.clone_into(&mut entry.remedy);
+    }
+    entry
+}
+
+fn for_output(warnings: &[SecurityWarning]) -> Vec<Entry> {
+    if screen::get().is_some() {
         combined(warnings)
     } else {
         separate(warnings)
-    };
+    }
+}
+
+fn lines(entries: Vec<Entry>) -> String {
     let (accepted, open): (Vec<Entry>, Vec<_>) = entries.into_iter().partition(|it| it.is_accepted);
 
     let mut text = String::new();
@@ -76,8 +102,31 @@ fn entry(warning: &SecurityWarning) -> Entry {
         text: warning.text.clone(),
         remedy: warning.remedy.clone(),
         is_accepted: warning.accepted,
+        is_about_one_person: warning.is_about_one_person(),
     }
 }
 
 const COMBINED_ID: &str = "one person";
 const ACCEPTED: &str = "The sole administrator, or whoever has one of the two keys, acts alone.";
+const SOLE_OPTION: &str = "If you are the only administrator, add --sole-administrator.";
+const SOLE_REMEDY: &str = "`ward harden --sole-administrator` accepts this risk for the \
+                           administrator and the spare identity, but for nobody else.";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sole_administrator_gets_another_remedy_only_for_acting_alone() {
+        for (is_about_one_person, expected) in [(true, SOLE_REMEDY), (false, "original")] {
+            let warning = Entry {
+                id: String::new(),
+                text: String::new(),
+                remedy: "original".to_owned(),
+                is_accepted: false,
+                is_about_one_person,
+            };
+            assert_eq!(with_sole_remedy(warning).remedy, expected);
+        }
+    }
+}

@@ -10,13 +10,21 @@ use crate::arguments::GlobalOptions;
 use crate::client::{client, identity_dir};
 use crate::error::{Failure, Reason};
 use crate::host::settings_kind::is_collector;
-use crate::output::Format;
+use crate::output::{Format, print_note};
 use crate::report::Report;
 use crate::{runtime, screen, security_warnings};
 
 pub(crate) fn report(global: &GlobalOptions, config: Option<&Path>) -> Report {
     let mut report = Report::default();
-    cluster(&mut report, global);
+
+    // The host of a service should have no operator's key, so that is nothing to warn of.
+    // JSON keeps the released entry.
+    if global.format() == Format::Text && config.is_some() && identity_dir(global).is_err() {
+        print_note("note: the cluster was not reviewed; run `ward doctor` as an operator for that");
+    } else {
+        cluster(&mut report, global);
+    }
+
     if sys::text::read(CONSOLE_OPTIONS.as_ref()).is_ok_and(|text| admits_every_account(&text)) {
         report.warn(
             "console",

@@ -8,9 +8,11 @@ use common::status::Status;
 use rustix::process::{Resource, getrlimit};
 
 use crate::arguments::GlobalOptions;
+use crate::checks::service::Service;
 use crate::checks::{collector, exposure, gateway, node, running};
 use crate::error::Failure;
 use crate::host::settings_kind::{is_collector, is_gateway};
+use crate::output::{Format, print_note};
 use crate::report::Report;
 use crate::time::shown;
 
@@ -27,27 +29,29 @@ pub(crate) fn run(
     arguments: &DoctorArguments,
     warnings: &[String],
 ) -> Result<(), Failure> {
-    let mut report = report(arguments, warnings);
+    let mut report = report(arguments, warnings, global.format());
     report.append(exposure::report(global, arguments.config.as_deref()));
     report.finish(global.format())
 }
 
 /// Checks the host, and one process's settings if they are named. `warnings` come from the
 /// hardening of this process: core dumps, swap.
-fn report(arguments: &DoctorArguments, warnings: &[String]) -> Report {
+fn report(arguments: &DoctorArguments, warnings: &[String], format: Format) -> Report {
     let mut report = Report::default();
     report.ok("version", common::version::VERSION);
     clock(&mut report);
-    open_files(&mut report);
+    open_files(&mut report, arguments.config.as_deref());
     hardening(&mut report, warnings);
     let dir = arguments.config.as_deref().and_then(Path::parent);
     let dir = dir.unwrap_or(Path::new(FOLDER));
-    disk(
-        &mut report,
-        dir.ancestors()
-            .find(|dir| dir.is_dir())
-            .unwrap_or(Path::new(".")),
-    );
+    let existing = dir.ancestors().find(|dir| dir.is_dir());
+    let dir = existing.unwrap_or(Path::new("."));
+    disk(&mut report, dir);
+
+    // An administrator's host has no service whose writes matter. JSON keeps the released entry.
+    let is_optional = arguments.config.is_none() && format == Format::Text;
+    fsync(&mut report, dir, is_optional);
+
     if let Some(config) = &arguments.config {
         let (settings, process) = if is_gateway(config) {
             (gateway::report(config), running::gateway(config))
@@ -89,16 +93,32 @@ fn clock(report: &mut Report) {
     }
 }
 
-fn open_files(report: &mut Report) {
-    let most = getrlimit(Resource::Nofile).maximum;
+fn service(config: &Path) -> Service {
+    let command = if is_gateway(config) {
+        "gateway"
+    } else if is_collector(config) {
+        "collector"
+    } else {
+        "node"
+    };
+    Service::with_settings(command, config)
+}
+
+fn open_files(report: &mut Report, config: Option<&Path>) {
+    let of_service = config.and_then(|config| service(config).open_files());
+    let (owner, most) = of_service.unwrap_or_else(|| {
+        let most = getrlimit(Resource::Nofile).maximum;
+        ("this shell".to_owned(), most.unwrap_or(u64::MAX))
+    });
+
     match most {
-        Some(most) if most < OPEN_FILES_RECOMMENDED => report.warn(
+        0..OPEN_FILES_RECOMMENDED => report.warn(
             "open files",
-            format!("at most {most}; every flow takes two"),
+            format!("at most {most} in {owner}; every flow takes two"),
             format!("raise it to {OPEN_FILES_RECOMMENDED} or more: LimitNOFILE= in the unit"),
         ),
-        Some(most) => report.ok("open files", format!("at most {most}")),
-        None => report.ok("open files", "as many as there are"),
+        u64::MAX => report.ok("open files", format!("as many as there are in {owner}")),
+        _ => report.ok("open files", format!("at most {most} in {owner}")),
     }
 }
 
@@ -139,7 +159,16 @@ fn disk(report: &mut Report, dir: &Path) {
             }
         }
     }
+}
+
+fn fsync(report: &mut Report, dir: &Path, is_optional: bool) {
+    let shown = dir.display();
     match slowest_write(dir) {
+        Err(error) if is_optional && error.kind() == std::io::ErrorKind::PermissionDenied => {
+            print_note(format_args!(
+                "note: fsync was not tried at {shown}; on a host for services, run this as root"
+            ));
+        }
         Err(error) => {
             let remedy = "run the check as the user who runs the service";
             report.warn("fsync", format!("not tried at {shown}: {error}"), remedy);

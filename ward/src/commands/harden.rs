@@ -101,8 +101,13 @@ async fn for_one(global: &GlobalOptions, arguments: HardenArguments) -> Result<(
     let plan = SoleView::new(review);
     let can_confirm = format == Format::Text && is_at_terminal();
     if plan.in_force || arguments.dry_run || !(arguments.yes || can_confirm) {
-        print_note("Nothing is changed.");
-        return print(format, &plan);
+        print(format, &plan)?;
+        print_note(if plan.in_force {
+            "Nothing is changed. The rules are already in force."
+        } else {
+            "Nothing is changed. `ward harden --sole-administrator --yes` applies the rules."
+        });
+        return Ok(());
     }
     if !arguments.yes {
         print(format, &plan)?;
@@ -323,7 +328,7 @@ impl SoleView {
 
 impl Output for SoleView {
     fn text(&self) -> String {
-        let mut text = security_warnings::text(&self.warnings);
+        let mut text = security_warnings::text_for_sole_administrator(&self.warnings);
         if !self.in_force {
             text += &format!("\nThese rules would be added, as the policy `{SOLE_POLICY_ID}`:\n");
             text.extend(self.rules.iter().map(Rule::text));

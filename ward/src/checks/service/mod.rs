@@ -61,6 +61,19 @@ impl Service {
         report
     }
 
+    /// The name of its unit and that unit's hard limit of open files, if it has a unit.
+    pub(crate) fn open_files(&self) -> Option<(String, u64)> {
+        let units = Unit::query(&self.shipped_unit()).ok()?;
+        let unit = units
+            .iter()
+            .find(|it| it.runs(self.command, &self.folder))?;
+
+        // A process keeps the limit with which it started. The id is 0 if none runs.
+        let path = format!("/proc/{}/limits", unit.value("MainPID"));
+        let limits = sys::text::read(Path::new(&path)).unwrap_or_default();
+        Some((unit.name().to_owned(), unit.open_files(&limits)?))
+    }
+
     fn check_as_user(
         &self,
         unit: Option<&Unit>,

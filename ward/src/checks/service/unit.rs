@@ -57,6 +57,19 @@ impl Unit {
             .collect()
     }
 
+    /// The hard limit in the text of its process's `/proc/PID/limits`, or else the configured one.
+    pub(super) fn open_files(&self, limits: &str) -> Option<u64> {
+        let row = limits
+            .lines()
+            .find_map(|it| it.strip_prefix("Max open files"));
+        let running = row.and_then(|it| it.split_whitespace().nth(1));
+
+        match running.unwrap_or_else(|| self.value("LimitNOFILE")) {
+            "infinity" | "unlimited" => Some(u64::MAX),
+            number => number.parse().ok(),
+        }
+    }
+
     /// Empty if it is not set.
     pub(super) fn value(&self, property: &str) -> &str {
         self.values(property).first().copied().unwrap_or_default()
@@ -105,6 +118,16 @@ mod tests {
             let is_found = Unit(line).runs(command, Path::new("/a/b"));
             assert_eq!(is_found, expected, "{arguments}");
         }
+    }
+
+    #[test]
+    fn the_limit_of_the_process_precedes_that_of_the_unit() {
+        let unit = Unit("LimitNOFILESoft=1024\nLimitNOFILE=65536\n".to_owned());
+        let limits = "Max processes  7  8  processes\nMax open files  1024  20000  files\n";
+
+        assert_eq!(unit.open_files(limits), Some(20_000));
+        assert_eq!(unit.open_files(""), Some(65_536));
+        assert_eq!(Unit(String::new()).open_files(""), None);
     }
 
     #[test]

@@ -44,11 +44,31 @@ pub(super) fn summary(health: &Health, name_of: impl Fn(u64) -> String) -> Strin
     if let Some(problem) = health.problem(&Subject::Archives)
         && screen::get().is_some()
     {
-        lines.push(format!("warning: {problem}"));
+        lines.push(archive_line(problem));
     }
 
     lines
         .iter()
         .map(|line| format!("backup: {line}\n"))
         .collect()
+}
+
+/// A site may copy the folder instead of having a store, and Ward cannot see whether it does.
+fn archive_line(problem: &Problem) -> String {
+    if matches!(problem, Problem::ArchivesWithoutStore(_)) {
+        return format!("note: {problem}; copy its folder yourself, which Ward does not check");
+    }
+
+    format!("warning: {problem}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_archive_without_a_store_is_a_note() {
+        let line = archive_line(&Problem::ArchivesWithoutStore(vec!["core-1".to_owned()]));
+        assert!(line.starts_with("note: ") && line.contains("core-1"));
+    }
 }
