@@ -37,7 +37,18 @@ pub(crate) async fn confirm_off(
         "orders no longer wait for a former host of {id}; those that would have waited read \
          \"complete by statement of\" you"
     ));
+    print_note(assumption_message(id));
     Ok(())
+}
+
+/// The cluster learns that a copy still runs only from its later leases.
+fn assumption_message(gateway_id: &str) -> String {
+    format!(
+        "Ward assumes that every former host or copy of {gateway_id} is off, and has not checked \
+         that. If original and copy both still reach the cluster, the fault IDENTITY_SHARED \
+         returns within seconds, and until then the status can be wrong. Wait 30 s, then run \
+         `ward cluster status --check`"
+    )
 }
 
 fn success_message(gateway_id: &str) -> String {
@@ -57,6 +68,16 @@ mod tests {
 
     use super::*;
     use crate::commands::Cli;
+
+    #[test]
+    fn a_confirmation_explains_how_to_check_its_assumption() {
+        let message = assumption_message("edge-1");
+        assert!(message.contains("has not checked"), "{message}");
+
+        let command = message.split('`').nth(1).unwrap();
+        let read = Cli::read(command.split_whitespace().map(OsString::from));
+        assert!(read.is_ok(), "{command}: {}", read.unwrap_err());
+    }
 
     #[test]
     fn the_commands_that_it_names_can_be_typed() {

@@ -96,6 +96,21 @@ fn lines(entries: Vec<Entry>) -> String {
     text
 }
 
+/// The paragraph in `ward cluster status`, or nothing.
+pub(crate) fn status_paragraph(warnings: &[SecurityWarning]) -> String {
+    let mut shown = warnings.to_vec();
+
+    // A pipe keeps the released text, but only this warning says where a gateway's copy is.
+    if screen::get().is_none() {
+        shown.retain(|it| it.id == "identity-shared");
+    }
+
+    if shown.is_empty() {
+        return String::new();
+    }
+    format!("\n{}", text(&shown))
+}
+
 fn entry(warning: &SecurityWarning) -> Entry {
     Entry {
         id: warning.id.clone(),

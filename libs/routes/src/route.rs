@@ -258,6 +258,9 @@ pub const BRIDGE_BLOCKED: &str = "BRIDGE_BLOCKED";
 /// The reason in a box's health while a flush of nftables would let its device pass in plain text.
 pub const NO_BACKSTOP: &str = "NO_BACKSTOP";
 
+/// The reason in a gateway's health once several hosts have run with its identity.
+pub const IDENTITY_SHARED: &str = "IDENTITY_SHARED";
+
 /// The reason in a gateway's health while another firewall on its host drops traffic of routes.
 pub const HOST_FIREWALL: &str = "HOST_FIREWALL";
 

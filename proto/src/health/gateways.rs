@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use common::status::Status;
-use routes::FIREWALL_UNCONFIRMED;
+use routes::{FIREWALL_UNCONFIRMED, IDENTITY_SHARED};
 
 use super::nodes::leader_report;
 use super::problem::{GatewayFault, Problem};
@@ -81,12 +81,19 @@ fn starts_or_stops(condition: &GatewayCondition) -> bool {
 }
 
 fn reported_faults(condition: &GatewayCondition) -> Problem {
+    let is_shared = condition
+        .faults
+        .iter()
+        .any(|it| it.reason == IDENTITY_SHARED);
+
     let fault = |fault: &v1::GatewayFault| GatewayFault {
         reason: fault.reason.clone(),
         effect: fault.effect.clone(),
         affected: fault.devices,
         devices: condition.devices,
         lasts: Duration::from_millis(fault.for_ms),
+        // A risk is one whichever host has it.
+        may_be_of_copy: is_shared && fault.effect != "at_risk",
     };
     problem_of(condition.faults.iter().map(fault).collect())
 }

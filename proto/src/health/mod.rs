@@ -33,6 +33,7 @@ use self::check::AreaResults;
 pub use self::disks::{ClusterDisks, disk_verdict};
 pub use self::floating::{UnassignedAddresses, holders};
 pub use self::gateways::gateway_runs;
+use self::problem::SHARED_IDENTITY_REMEDY;
 pub use self::problem::{
     BackupCoverage, FailingNode, GatewayFault, NAMES_SHOWN, NodeFault, Problem, Severity,
 };
@@ -145,17 +146,23 @@ impl Health {
         let mut oldest_report = None;
         let mut others = Vec::new();
         let mut has_fault = false;
+        let mut has_copy = false;
         for id in ids {
             match self.gateway(id) {
                 Verdict::Good(evidence) => oldest_report = oldest_report.max(Some(evidence.age())),
                 Verdict::Problem(problem) => {
                     has_fault |= problem.severity() == Severity::Fault;
+                    has_copy |= problem.is_identity_shared();
                     others.push(format!("{id} ({problem})"));
                 }
             }
         }
 
         let named = first_of(&others, NAMES_SHOWN);
+        // A host does not know of its copy, so its own status would not help.
+        if has_copy {
+            return Status::bad(named, SHARED_IDENTITY_REMEDY);
+        }
         if has_fault {
             return Status::bad(named, "run `ward gateway status` there");
         }

@@ -167,6 +167,7 @@ impl Problem {
             Self::SealedByHand { .. } => "no key is used until `ward unseal`",
             Self::DiskLow(_) | Self::DiskFull(_) => DISK_REMEDY,
             Self::NoBackupSchedule => "add [backup] to the node.toml of every node",
+            Self::GatewayFailing(_) if self.is_identity_shared() => SHARED_IDENTITY_REMEDY,
             Self::LeaseUnknown => "start it, or revoke it if it is out of use",
             Self::FirewallUnconfirmed(_) => "enable ward-gateway-rules-follow on its host",
             Self::ConditionUnreported => "upgrade it, so that it reports its condition",
@@ -176,6 +177,11 @@ impl Problem {
             Self::CheckFailed { remedy, .. } => remedy,
             _ => "",
         }
+    }
+
+    pub(super) fn is_identity_shared(&self) -> bool {
+        let is_shared = |fault: &GatewayFault| fault.reason == routes::IDENTITY_SHARED;
+        matches!(self, Self::GatewayFailing(faults) if faults.iter().any(is_shared))
     }
 }
 
@@ -304,16 +310,30 @@ pub struct GatewayFault {
     pub affected: u32,
     pub devices: u32,
     pub lasts: Duration,
+    /// Whether it may come from a copy of the gateway, which no device uses.
+    pub may_be_of_copy: bool,
 }
 
 impl fmt::Display for GatewayFault {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let reason = &self.reason;
+        if reason == routes::IDENTITY_SHARED {
+            return write!(
+                out,
+                "{reason}: several hosts have run with its identity, so whether its devices are \
+                 served is not known"
+            );
+        }
+        if self.may_be_of_copy {
+            return write!(out, "{reason} at one of its hosts, which may be the copy");
+        }
+
         let effect = self.effect.replace('_', " ");
         let lasts = self.lasts.as_secs();
         write!(
             out,
-            "{} of {} devices {effect} for {lasts} s: {}",
-            self.affected, self.devices, self.reason
+            "{} of {} devices {effect} for {lasts} s: {reason}",
+            self.affected, self.devices
         )
     }
 }
@@ -374,3 +394,6 @@ pub(super) fn joined(
 
 /// How many gateways or groups a sentence names.
 pub const NAMES_SHOWN: usize = 20;
+
+pub(super) const SHARED_IDENTITY_REMEDY: &str = "switch the copy off (`ward cluster status` has \
+    the addresses), then run `ward cluster confirm-gateway-off ID`";

@@ -163,6 +163,28 @@ fn a_gateway_is_good_only_with_a_lease_and_without_a_fault() {
 }
 
 #[test]
+fn a_shared_identity_is_bad_and_claims_no_outage() {
+    let faults = [
+        ["ROUTE_NOT_APPLIED", "not_served"],
+        [routes::IDENTITY_SHARED, "at_risk"],
+    ];
+    let status = cluster(Some(report(1, false, &faults)));
+
+    let Status::Bad { cause, remedy } = Health::assess(&status, NOW_MS).all_gateways() else {
+        panic!("a shared identity is a fault");
+    };
+    assert!(
+        cause.contains("ROUTE_NOT_APPLIED at one of its hosts"),
+        "{cause}"
+    );
+    assert!(cause.contains("is not known"), "{cause}");
+    assert!(!cause.contains("for 12 s"), "{cause}");
+
+    assert!(remedy.contains("confirm-gateway-off"), "{remedy}");
+    assert_eq!(edge_problem(&status).remedy(), remedy);
+}
+
+#[test]
 fn the_health_of_a_gateway_is_worded() {
     let text = |edge| edge_problem(&cluster(edge)).to_string();
 

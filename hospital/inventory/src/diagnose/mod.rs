@@ -9,6 +9,7 @@ mod path;
 mod reasons;
 mod refusal;
 mod reverse;
+mod shared_identity;
 mod unknown_source;
 
 use collector_api::v1::Reporter;
@@ -71,8 +72,10 @@ impl Diagnoser<'_> {
             .or_else(|| route_failed(row))
             .or_else(|| reverse::failed(row))
             .or_else(|| Some(self.gateway_absence(row)?.diagnose(row, now_ms)))
-            .or_else(|| route_pending(row))
-            .or_else(|| reverse::pending(row))
+            .or_else(|| {
+                let pending = route_pending(row).or_else(|| reverse::pending(row))?;
+                Some(shared_identity::diagnose(row, &self.faulty).unwrap_or(pending))
+            })
             .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
             .or_else(|| refusal::own(row, self.refusals.of_device(row), now_ms))
             .or_else(|| absent(row, now_ms).map(with_failure));

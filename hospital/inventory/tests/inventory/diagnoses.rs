@@ -359,6 +359,19 @@ fn only_the_order_of_a_case_is_referred_to_the_staged_return() {
 }
 
 #[test]
+fn a_shared_identity_explains_a_pending_route() {
+    let mut site = site();
+    let edge = &mut site.declared.gateways[0];
+    edge.faults = vec!["IDENTITY_SHARED".to_owned()];
+    let id = edge.id.clone();
+    site.declared.routes[0].1.pending.push(id);
+
+    let found = diagnose(&site, &[]);
+    assert!(found.why.starts_with("not known: several"), "{found:?}");
+    assert!(found.advice.to_string().contains("confirm-gateway-off"));
+}
+
+#[test]
 fn every_other_cause_is_named() {
     let check = |change: &dyn Fn(&mut Site), cause, text: &str| {
         let mut site = site();

@@ -21,7 +21,7 @@ pub(super) fn add_faults(index: &Index, gateways: &mut [GatewayStatus]) {
         };
 
         condition.faults.push(GatewayFault {
-            reason: "IDENTITY_SHARED".to_owned(),
+            reason: routes::IDENTITY_SHARED.to_owned(),
             effect: "at_risk".to_owned(),
             devices: condition.devices,
             // The state does not say since when.

@@ -1,14 +1,12 @@
 //! What a process reports of one disk, and the thresholds by which everybody judges it.
 
 use std::fmt;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sys::disk::Space;
 
 use super::history::{DAY_S, RECENT_S};
 use crate::text::{counted, grouped, size};
-use crate::time::rounded;
 
 /// The file system of a folder that a process writes to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,22 +139,17 @@ impl DiskReport {
     }
 
     fn forecast_text(&self) -> String {
-        if self.observed_s == 0 {
+        // The level ignores a short history, and the text must not contradict the level.
+        if !self.has_trend() {
             return "days left not known yet".to_owned();
         }
 
-        let forecast = match self.time_left_s.map(|left_s| left_s / DAY_S) {
+        match self.time_left_s.map(|left_s| left_s / DAY_S) {
             None => "not filling".to_owned(),
             Some(0) => "less than 1 day left".to_owned(),
             Some(1_000..) => "more than 999 days left".to_owned(),
             Some(days) => format!("{} left", counted(days, "day")),
-        };
-        if self.has_trend() {
-            return forecast;
         }
-
-        let observed = rounded(Duration::from_secs(self.observed_s));
-        format!("{forecast} (judged by only {observed})")
     }
 }
 
@@ -254,17 +247,18 @@ mod tests {
     }
 
     #[test]
-    fn a_short_history_is_shown_and_neither_warns_nor_reassures() {
+    fn a_short_history_neither_warns_nor_reassures() {
         let report = |days: u64, observed_s| DiskReport {
             time_left_s: Some(days * DAY_S),
             observed_s,
             ..disk(50, 100)
         };
 
-        assert!(report(13, 600).to_string().contains("13 days left (judged"));
+        assert!(report(13, 600).to_string().ends_with("not known yet"));
         assert_eq!(report(13, 600).level(), DiskLevel::Good);
         assert!(!report(100, 600).has_ample_time());
 
+        assert!(report(13, RECENT_S).to_string().ends_with("13 days left"));
         assert_eq!(report(13, RECENT_S).level(), DiskLevel::Low);
         assert_eq!(report(14, RECENT_S).level(), DiskLevel::Good);
         assert!(report(100, RECENT_S).has_ample_time());

@@ -84,15 +84,7 @@ impl CollectorReport {
     /// Whether it runs the installed program, in the version of the nodes.
     pub(super) fn version(&self, health: &Health) -> Option<Verdict> {
         let program = self.program()?;
-        let is_as_nodes = health.programs().nodes.values().any(|it| *it == program);
-        let text = program.to_string();
-
-        let status = match program.is_replaced {
-            None => Status::unknown(text),
-            Some(false) if is_as_nodes => Status::observed_now(text),
-            Some(_) => Status::bad(text, "install the version of the nodes, and restart it"),
-        };
-        Some(status.into())
+        Some(version_status(&program, health.programs().nodes.values()).into())
     }
 
     /// A named verdict on the firewalls of each enforced segment.
@@ -121,6 +113,23 @@ impl CollectorReport {
     }
 }
 
+fn version_status<'a>(
+    program: &ProgramReport,
+    nodes: impl IntoIterator<Item = &'a ProgramReport>,
+) -> Status {
+    // A node whose own file was replaced is no fault of the collector.
+    let is_as_nodes =
+        program.version.is_some() && nodes.into_iter().any(|it| it.version == program.version);
+    let text = program.to_string();
+
+    match program.is_replaced {
+        None => Status::unknown(text),
+        Some(true) => Status::bad(text, "restart it"),
+        Some(false) if is_as_nodes => Status::observed_now(text),
+        Some(false) => Status::bad(text, "install the version of the nodes, and restart it"),
+    }
+}
+
 async fn within<T>(
     wait: Duration,
     call: impl Future<Output = Result<T, Error>>,
@@ -136,3 +145,25 @@ async fn within<T>(
 
 pub(super) const NEEDS_OPERATOR: &str =
     "only an operator can check this; name the folder of a viewer with --data-dir";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_collector_of_another_version_needs_an_installation() {
+        let node = ProgramReport::checked(Some("0.4.0"), Some(true));
+        let status = |version: &str, is_replaced: bool| {
+            let program = ProgramReport::checked(Some(version), Some(is_replaced));
+            version_status(&program, [&node])
+        };
+
+        assert!(status("0.4.0", false).is_good());
+
+        let replaced = status("0.4.0", true);
+        assert!(matches!(replaced, Status::Bad { remedy, .. } if remedy == "restart it"));
+
+        let other = status("0.5.0", false);
+        assert!(matches!(other, Status::Bad { remedy, .. } if remedy.starts_with("install")));
+    }
+}

@@ -445,12 +445,7 @@ impl Output for StatusView {
         let groups = groups::text(&self.groups);
         let disks = &self.disk_text;
         let versions = versions::text(&self.programs, self.collector.as_ref());
-        // A pipe keeps the released text.
-        let warnings = if screen::get().is_some() && !self.warnings.is_empty() {
-            format!("\n{}", security_warnings::text(&self.warnings))
-        } else {
-            String::new()
-        };
+        let warnings = security_warnings::status_paragraph(&self.warnings);
         format!(
             "cluster {id}{generation}, leader {leader}\n{summary}{format}{seals}{backups}\
              {postponed}\n{nodes}\n{gateways}{groups}{disks}{versions}{warnings}"
