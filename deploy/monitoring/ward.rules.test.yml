@@ -326,6 +326,37 @@ tests:
         exp_samples:
           - {labels: '{alertname="WardCutOffUnknown",instance="bad"}', value: 1}
 
+  # An upgrade may take an hour.
+  - interval: 1m
+    input_series:
+      - {series: 'ward_program_replaced{instance="good"}', values: 0+0x60 1+0x60}
+      - {series: 'ward_program_replaced{instance="bad"}', values: 1+0x121}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",instance!=""})
+        eval_time: 121m
+        exp_samples:
+          - {labels: '{alertname="WardProgramReplaced",instance="bad"}', value: 1}
+
+  # Only a recent backup of the collector prevents its alert.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ward",backup_of="collector",instance="good"}', values: 1+0x15}
+      - {series: 'up{job="ward",backup_of="collector",instance="old"}', values: 1+0x15}
+      - {series: 'up{job="ward",backup_of="collector",instance="ahead"}', values: 1+0x15}
+      - {series: 'up{job="ward",backup_of="collector",instance="never"}', values: 1+0x15}
+      - {series: 'up{job="ward",backup_of="collector",instance="down"}', values: 0+0x15}
+      - {series: 'node_textfile_mtime_seconds{file="/a/ward-collector-backup.prom",instance="good"}', values: '-90000+0x15'}
+      - {series: 'node_textfile_mtime_seconds{file="/a/ward-collector-backup.prom",instance="old"}', values: '-94000+0x15'}
+      - {series: 'node_textfile_mtime_seconds{file="/a/ward-collector-backup.prom",instance="ahead"}', values: '200000+0x15'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",instance!=""})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="WardCollectorBackupTooOld",instance="old"}', value: 1}
+          - {labels: '{alertname="WardCollectorBackupTooOld",instance="ahead"}', value: 1}
+          - {labels: '{alertname="WardCollectorBackupTooOld",instance="never"}', value: 1}
+          - {labels: '{alertname="WardCollectorBackupTooOld",instance="down"}', value: 1}
+
   # A deadline's alert has its time and its commands.
   - interval: 1m
     input_series:

@@ -10,11 +10,28 @@ groups:
   - name: ward-processes
     rules:
       - alert: WardProcessDown
-        expr: up{job=~"ward.*"} == 0
+        expr: up{job=~"ward.*", backup_of=""} == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape this process."
+      - alert: WardProgramReplaced
+        # During an upgrade this is normal.
+        expr: ward_program_replaced == 1
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "The process does not run the installed program; finish the upgrade."
+      - alert: WardCollectorBackupTooOld
+        # The target is the node exporter of the collector's host, and each backup renews the file.
+        # This also fires if the exporter is down, the file is missing, or its time is far ahead.
+        expr: |
+          up{backup_of="collector"} unless on (instance)
+            abs(time() - node_textfile_mtime_seconds{file=~".*ward-collector-backup.prom"}) < 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup of the collector is known for 26 hours; see `journalctl -u ward-collector-backup`."
       - alert: WardDiskLow
         expr: ward_disk_low == 1
         for: 5m
