@@ -11,10 +11,11 @@ from pathlib import Path
 from network import Namespace, Router, router_of
 from processes import CGROUPS, Failure, in_cgroup, remove_cgroup, run, start, wait_until
 
-# The second line is for the playbook. These hosts reach no mirror of Debian.
+# All but the first line are for the playbook. These hosts reach no mirror of Debian.
 PACKAGES = (
     "systemd-sysv,dbus,nftables,iproute2,passwd,"
-    "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,prometheus"
+    "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,"
+    "prometheus,prometheus-node-exporter"
 )
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
@@ -114,7 +115,8 @@ class Host:
             f"[Match]\nName=eth0\n[Network]\nAddress={address}/24\nGateway={router_of(address)}\n"
         )
         run("systemctl", "--root", self.disk.root, "enable", "systemd-networkd", "nftables")
-        run("systemctl", "--root", self.disk.root, "disable", "ssh", "keepalived", "prometheus")
+        unused = ("ssh", "keepalived", "prometheus", "prometheus-node-exporter")
+        run("systemctl", "--root", self.disk.root, "disable", *unused)
 
     def path(self, path: str) -> Path:
         """Where this machine finds a file of the host."""

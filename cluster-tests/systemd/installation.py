@@ -50,6 +50,7 @@ class Installation:
         self._install()
         self._connect_device()
         self._check_monitoring()
+        self._fail_collector_backup()
         self._repeat()
         self._check_secrets()
         self._name_administrators()
@@ -83,16 +84,28 @@ class Installation:
         site.wait_until_well()
 
     def _check_monitoring(self) -> None:
-        def query(path: str) -> Any:
-            command = f"curl --fail --silent http://127.0.0.1:9090/api/v1/{path}"
-            return json.loads(self._site.hosts["kms-3"].shell(command))["data"]
-
         def health() -> list[str]:
-            targets = query("targets")["activeTargets"]
+            targets = self._prometheus("targets")["activeTargets"]
             return [it["health"] for it in targets if it["labels"]["job"] == "ward"]
 
-        wait_until("seven targets are up", lambda: health() == ["up"] * 7, 2)
-        require(query("rules")["groups"], "Prometheus has seven targets up, and the rules")
+        wait_until("eight targets are up", lambda: health() == ["up"] * 8, 2)
+        require(self._prometheus("rules")["groups"], "Prometheus has its targets, and the rules")
+
+    def _fail_collector_backup(self) -> None:
+        def has_alert() -> bool:
+            names = [it["labels"]["alertname"] for it in self._prometheus("alerts")["alerts"]]
+            return "WardCollectorBackupTooOld" in names
+
+        wait_until("the collector's backup has no alert", lambda: not has_alert(), 2)
+        self._site.hosts["kms-3"].shell(
+            "touch -d '-27 hours' /var/lib/prometheus/node-exporter/ward-collector-backup.prom;"
+            "chmod 500 /mnt/ward-backups/collector; ! systemctl start ward-collector-backup"
+        )
+        wait_until("a failed backup raises the alert", has_alert, 2)
+
+        Path("share/collector").chmod(0o700)
+        self._play("failed-backup", "--limit=kms-3")
+        wait_until("the playbook's backup ends the alert", lambda: not has_alert(), 2)
 
     def _repeat(self) -> None:
         before = self._site.programs()
@@ -169,7 +182,9 @@ class Installation:
         signed = index.read_text()
 
         index.write_text(signed.replace("\nDate:", "\nNote: changed\nDate:"))
-        output = self._play("bad-signature", "--limit=kms-2", must_fail=True)
+        # That machine has no SSH server, so only the scheduled backup lets the run reach apt.
+        away = f"--extra-vars=ward_operator_host={SERVER}"
+        output = self._play("bad-signature", away, "--limit=kms-2", must_fail=True)
         require("BADSIG" in output, "a release that was changed after signing is refused")
 
         index.write_text(signed)
@@ -210,6 +225,10 @@ class Installation:
     def _empty_node(self, name: str) -> None:
         script = "systemctl stop ward-node; rm -r /var/lib/ward/node/* /etc/ward/seal/root"
         self._site.hosts[name].shell(script)
+
+    def _prometheus(self, path: str) -> Any:
+        command = f"curl --fail --silent http://127.0.0.1:9090/api/v1/{path}"
+        return json.loads(self._site.hosts["kms-3"].shell(command))["data"]
 
     def _ward(self, person: str, arguments: str) -> str:
         command = f"ward --output json --data-dir /root/{person} {arguments}"

@@ -2,6 +2,14 @@
 # Installs, changes and upgrades Ward: see docs/start/install.md. Every run starts from what it
 # finds on the hosts, so an interrupted one is simply repeated.
 
+- name: Check the inventory
+  hosts: all
+  any_errors_fatal: true
+  gather_facts: false
+  tasks:
+    - name: Import inventory.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: inventory}
+
 # A box that is switched off does not stop the run.
 - name: Survey the hosts
   hosts: nodes:collector:cores:edges:boxes:console

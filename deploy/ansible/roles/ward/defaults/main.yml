@@ -23,11 +23,12 @@ ward_node_settings: {}
 ward_gateway_settings: {}
 ward_collector_settings: {}
 
-ward_operator_host: "{{ groups.nodes[0] }}"
+ward_operator_host: "{{ ward_site.operator_host }}"
 ward_operator_user: ward
 ward_operator_options: --data-dir /var/lib/ward/node/operator
 
 ward_prometheus_config: /etc/prometheus/prometheus.yml
+ward_textfile_dir: /var/lib/prometheus/node-exporter
 ward_support_file: "{{ inventory_dir }}/ward-support.txt"
 ward_support_since: -24h
 

@@ -23,6 +23,7 @@ IDENTITIES = {
     "console": "console/cert.pem",
 }
 PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs"]
+EXPORTERS = ["prometheus-node-exporter", "node_exporter"]
 
 
 def main(share: str) -> None:
@@ -36,15 +37,18 @@ def main(share: str) -> None:
     unpackaged = [Path("/usr/local/bin/ward"), *(UNITS / f"ward-{it}.service" for it in enrolled)]
     survey = {
         **package(),
+        "is_held": output("dpkg-query", "-W", "-f=${db:Status-Want}", "ward") == "hold",
         "settings": settings,
         "enrolled": enrolled,
+        "has_operator": (STATE / "node/operator").is_dir(),
         "cluster": cluster() if "node" in enrolled else None,
         "unpackaged": [str(path) for path in unpackaged if path.is_file()],
-        "programs": [name for name in PROGRAMS if shutil.which(name)],
+        "programs": [name for name in PROGRAMS + EXPORTERS if shutil.which(name)],
         "interfaces": interfaces(),
         "is_box_in_use": is_box_in_use(),
         "has_share": has_share(share),
         "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
+        "has_backup_failed": succeeds("systemctl", "is-failed", "ward-collector-backup.service"),
     }
     print(json.dumps(survey))
 

@@ -19,10 +19,10 @@ Table = Mapping[str, Any]
 
 STATE = "/var/lib/ward"
 HEADER = "# Written by Ward's playbook, which resets the keys that the inventory names.\n"
-GATEWAY_GROUPS = {"cores", "edges", "boxes"}
 # Programs, and the Debian packages that have them.
 BOX_PROGRAMS = {"nft": "nftables", "tc": "iproute2"}
 PAIR_PROGRAMS = {**BOX_PROGRAMS, "keepalived": "keepalived", "curl": "curl"}
+EXPORTER_PROGRAMS = {"prometheus-node-exporter": "prometheus-node-exporter"}
 SHARE_PROGRAMS = {"nfs": {"mount.nfs": "nfs-common"}, "cifs": {"mount.cifs": "cifs-utils"}}
 
 FOLDER_KEYS = ("data_dir", "state_dir", "archive.dir", "backup.folder")
@@ -42,7 +42,7 @@ class Plan:
 
         self.services: dict[str, dict[str, Any]] = {}
         self.changes: list[str] = []
-        self.problems = list(self._inventory_problems())
+        self.problems = list(self._host_problems())
         self.packages: list[str] = []
         self.pair: Table = {}
 
@@ -61,40 +61,25 @@ class Plan:
 
         self.changes += [f"{name}: enrol" for name in self.services if self._is_new(name)]
 
-    def _inventory_problems(self) -> Iterator[str]:
+    def _host_problems(self) -> Iterator[str]:
         options = self.options
-        if len(self.groups & GATEWAY_GROUPS) > 1:
-            yield "A host runs one gateway: put it into only one of cores, edges and boxes."
-        if self.groups != {"boxes"} and not _is_ipv4(self.host["address"]):
-            yield "Set ansible_host or ward_address to the host's IPv4 address."
         for path in self.found["unpackaged"]:
             yield f"{path} would hide the package's file: move it away."
+        if self.found["is_held"] and self.found["version"] != options["version"]:
+            yield "The package is held at its version: run `apt-mark unhold ward` on this host."
 
-        share = options["backup_share"]
-        is_described = isinstance(share, dict) and {"source", "type"} <= set(share)
-        if self.groups & {"nodes", "collector"} and not is_described and share != "mounted":
-            yield "Set ward_backup_share to the `source` and `type` of a share, or to `mounted`."
-
-        has_retention = re.fullmatch(r"forever|[1-9]\d*", str(options["keep_days"]))
-        if "cores" in self.groups and not has_retention:
-            yield "Set ward_archive_keep_days to a number of days, or to `forever`."
-        for name in ("ports", "server_networks"):
-            if not isinstance(options[name], list):
-                yield f"Write ward_{name} as a list, in brackets."
-        if bool(options["ports"]) != bool(options["server_networks"]):
-            yield "Set both ward_ports and ward_server_networks, or neither."
+        for service in self.found["settings"]:
+            try:
+                self._present(service)
+            except tomllib.TOMLDecodeError as error:
+                yield f"Correct {STATE}/{service}/{service}.toml: {error}."
 
         if "boxes" in self.groups and self._is_new("gateway") and not options["device_port"]:
             yield "Set ward_device_port to the port of the device's cable, such as eth1."
         if "console" in self.groups and self._is_new("console") and not options["console_options"]:
             yield "Set ward_console_options: see docs/operate/playbook.md."
-
-        if floating := options["floating"]:
-            address, _, prefix = floating.partition("/")
-            if not _is_ipv4(address) or not prefix.isdigit():
-                yield "Write ward_floating with the length of its network, such as 10.20.0.10/24."
-            if self._is_new("gateway") and not options["group"]:
-                yield "Give the edges of one floating address the same ward_group."
+        if options["floating"] and self._is_new("gateway") and not options["group"]:
+            yield "Give the edges of one floating address the same ward_group."
 
     def _add_packages(self) -> None:
         if self.found["version"] != self.options["version"]:
@@ -109,6 +94,11 @@ class Plan:
             needed.update(PAIR_PROGRAMS)
         if self.groups & {"nodes", "collector"} and share != "mounted":
             needed.update(SHARE_PROGRAMS.get(share["type"].rstrip("4"), {}))
+
+        # It shows Prometheus the time of the collector's last backup. This is its upstream name.
+        has_exporter = "node_exporter" in self.found["programs"]
+        if "collector" in self.groups and self.host["metrics"] and not has_exporter:
+            needed.update(EXPORTER_PROGRAMS)
 
         missing = [program for program in needed if program not in self.found["programs"]]
         self.packages = [needed[program] for program in missing]
@@ -230,7 +220,7 @@ class Plan:
         # The id is part of the MAC address, so two pairs would take each other's traffic.
         for host in self._hosts_in("edges"):
             address = (host["floating"] or "").partition("/")[0]
-            is_near = _is_ipv4(address) and ipaddress.IPv4Address(address) in floating.network
+            is_near = address and ipaddress.IPv4Address(address) in floating.network
             if is_near and (host["router_id"] == self.host["router_id"]) != (host in pair):
                 self.problems.append(f"Give each pair its own ward_router_id: see {host['id']}.")
 
@@ -262,6 +252,8 @@ class Plan:
         name = self.options["name"]
         if (settings["id"], settings["role"]) != (identity, role):
             yield f"This is the {settings['role']} {settings['id']}: correct its group or ward_id."
+            if self._is_new("gateway"):
+                yield f"If it has never run, you can instead delete {STATE}/gateway/gateway.toml."
         if not self._is_new("gateway"):
             return
 
@@ -339,7 +331,8 @@ def merge(lower: Table, upper: Table) -> Table:
         if value is None:
             merged.pop(key, None)
         elif isinstance(value, Mapping):
-            merged[key] = merge(merged.get(key, {}), value)
+            former = merged.get(key)
+            merged[key] = merge(former if isinstance(former, Mapping) else {}, value)
         else:
             merged[key] = value
     return merged
@@ -381,14 +374,6 @@ def _is_dangerous(key: str, before: Any, after: Any) -> bool:
     if isinstance(before, list):
         return any(item not in (after or []) for item in before)
     return key in GUARDED_KEYS and before is not None
-
-
-def _is_ipv4(text: str) -> bool:
-    try:
-        ipaddress.IPv4Address(text)
-    except ValueError:
-        return False
-    return True
 
 
 class FilterModule:

@@ -15,6 +15,7 @@ Table = Mapping[str, Any]
 
 GROUPS = ("nodes", "collector", "cores", "edges", "boxes", "console")
 METRICS_PORTS = {"nodes": 7103, "cores": 7203, "edges": 7203, "boxes": 7203, "collector": 7303}
+NODE_EXPORTER_PORT = 9100
 # That of the package's keepalived.conf.
 ROUTER_ID = 87
 
@@ -30,14 +31,13 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
     members = [name for name in nodes if "node" in surveys[name]["enrolled"]]
     answering = [name for name in members if surveys[name]["cluster"]]
     member = next(iter(answering + members + nodes), None)
+    with_operator = [name for name in members if surveys[name]["has_operator"]]
 
     problems = [
         f"{name} does not answer. Repair it, or leave it out with --limit 'all:!{name}'."
         for name in skipped
         if name in selected and hosts[name]["groups"] != ["boxes"]
     ]
-    if len(groups.get("collector", [])) > 1:
-        problems.append("The group `collector` may have only one host.")
     if len({surveys[name]["cluster"]["id"] for name in answering}) > 1:
         problems.append("The nodes belong to different clusters. Correct the group `nodes`.")
     if not nodes:
@@ -51,6 +51,7 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         "problems": problems,
         "is_new": not members,
         "member": member,
+        "operator_host": next(iter(with_operator), member),
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
     }
@@ -70,7 +71,11 @@ def _problems_of_new_cluster(surveys: Table, skipped: list[str], may_create: boo
 
 
 def _seal_file(survey: Table) -> str:
-    settings = tomllib.loads(survey["settings"].get("node", ""))
+    try:
+        settings = tomllib.loads(survey["settings"].get("node", ""))
+    except tomllib.TOMLDecodeError:
+        # That host's plan names the mistake, and stops the run.
+        return ""
     return str(settings.get("seal", {}).get("file", {}).get("path", ""))
 
 
@@ -97,12 +102,24 @@ def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
 
 def targets(hostvars: Table, groups: Table) -> list[Table]:
     """Follows the inventory alone, so that a host that is off stays a target."""
-    return [
+    hosts = {name: it for name, it in _hosts(hostvars, groups).items() if it["metrics"]}
+    processes: list[Table] = [
         {"targets": [f"{host['metrics']}:{METRICS_PORTS[group]}"], "labels": {"host": name}}
-        for name, host in _hosts(hostvars, groups).items()
+        for name, host in hosts.items()
         for group in host["groups"]
-        if host["metrics"] and group in METRICS_PORTS
+        if group in METRICS_PORTS
     ]
+
+    # The alert WardCollectorBackupTooOld expects a backup of each target with this label.
+    exporters: list[Table] = [
+        {
+            "targets": [f"{host['metrics']}:{NODE_EXPORTER_PORT}"],
+            "labels": {"host": name, "backup_of": "collector"},
+        }
+        for name, host in hosts.items()
+        if "collector" in host["groups"]
+    ]
+    return processes + exporters
 
 
 def prometheus(present: Table) -> Table:

@@ -13,6 +13,7 @@
       changed_when: ward_saved.rc | default(1) == 0
       # The first operator may be revoked, and an upgrade should need no person's key.
       failed_when: false
+      ignore_unreachable: true
 
     - name: Otherwise require a scheduled backup with every change
       ansible.builtin.include_tasks: await_backup.yml
@@ -20,7 +21,8 @@
         ward_ops: "{{ ward_plan.services.node.former_ops }}"
         ward_advice: >-
           Repair the scheduled backups, or name an administrator with ward_operator_options.
-          `ward backup save` has failed: {{ ward_saved.stderr | default('') }}
+          `ward backup save` has failed:
+          {{ ward_saved.stderr | default(ward_saved.msg) | default('') }}
       when: ward_saved.rc | default(1) != 0
 
 - name: Save a backup of the collector

@@ -7,11 +7,21 @@
   loop: [service, timer]
   register: ward_units
 
+- name: Start Debian's node exporter, which shows Prometheus the time of the last backup
+  ansible.builtin.systemd_service:
+    name: prometheus-node-exporter
+    enabled: true
+    state: started
+  when: ward_is_scraped and 'node_exporter' not in ward_found.programs
+
 - name: Write a backup now, and then daily
   ansible.builtin.shell: |
     set -e
     systemctl daemon-reload
-    systemctl start ward-collector-backup.service
+    if ! systemctl start ward-collector-backup.service; then
+        journalctl --unit ward-collector-backup --lines 10 --output cat >&2
+        exit 1
+    fi
     systemctl enable --now ward-collector-backup.timer
   changed_when: true
-  when: not ward_found.has_backup_timer or ward_units is changed
+  when: not ward_found.has_backup_timer or ward_found.has_backup_failed or ward_units is changed

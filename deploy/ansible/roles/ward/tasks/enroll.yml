@@ -9,16 +9,6 @@
   changed_when: true
   when: ward_service == 'collector'
 
-# With these in place, an edge is not offered the cluster's copy, which a thief could have written.
-- name: Write the first settings of the gateway
-  ansible.builtin.command:
-    cmd: >-
-      runuser -u ward --
-      sh -ec 'umask 077; mkdir -p {{ ward_home }}; cat > {{ ward_home }}/gateway.toml'
-    stdin: "{{ ward_plan.services.gateway.text }}"
-  changed_when: true
-  when: ward_service == 'gateway' and ward_plan.services.gateway.text is truthy
-
 - name: Invite and enrol
   block:
     - name: Invite the host
@@ -34,6 +24,16 @@
       changed_when: true
       no_log: true
 
+    # With these in place, an edge is not offered the cluster's copy, which a thief may have made.
+    - name: Write the first settings of the gateway
+      ansible.builtin.command:
+        cmd: >-
+          runuser -u ward --
+          sh -ec 'umask 077; mkdir -p {{ ward_home }}; cat > {{ ward_home }}/gateway.toml'
+        stdin: "{{ ward_plan.services.gateway.text }}"
+      changed_when: true
+      when: ward_service == 'gateway' and ward_plan.services.gateway.text is truthy
+
     - name: Enrol the host
       ansible.builtin.command:
         cmd: >-
@@ -48,6 +48,13 @@
       changed_when: true
       no_log: true
   rescue:
+    # They would take precedence over a corrected inventory.
+    - name: Remove the first settings again
+      ansible.builtin.command:
+        cmd: runuser -u ward -- rm -f {{ ward_home }}/gateway.toml
+        creates: "{{ ward_home }}/cert.pem"
+      when: ward_service == 'gateway' and 'gateway' not in ward_found.settings
+
     # Ward writes no token to standard error.
     - name: Show why the host has not joined
       ansible.builtin.fail:
@@ -55,5 +62,6 @@
           {{ ward_failed.stderr | default('The command could not be started.', true) }}
           Then run the playbook again. It invites on {{ ward_operator_host }}, with
           ward_operator_options: {{ ward_operator_options }}
+          If that identity is on another node, add the node to --limit, or set ward_operator_host.
       vars:
-        ward_failed: "{{ ward_invited if ward_invited is failed else ward_enrolled }}"
+        ward_failed: "{{ ward_invited if ward_invited is failed else ward_enrolled | default({}) }}"

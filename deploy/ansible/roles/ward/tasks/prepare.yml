@@ -35,10 +35,9 @@
   when: not ansible_check_mode
   block:
     - name: Install the programs that Ward needs
-      ansible.builtin.apt:
-        name: "{{ ward_plan.packages }}"
-        install_recommends: false
-        cache_valid_time: 3600
+      ansible.builtin.include_tasks: programs.yml
+      vars:
+        ward_debian_packages: "{{ ward_plan.packages }}"
       when: ward_plan.packages | length > 0
 
     # These serve nobody yet, so they need not wait for their turn.

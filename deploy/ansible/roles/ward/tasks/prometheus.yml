@@ -4,12 +4,16 @@
   vars:
     ward_folder: "{{ ward_prometheus_config | dirname }}"
   block:
+    - name: Find the settings of Prometheus
+      ansible.builtin.stat:
+        path: "{{ ward_prometheus_config }}"
+      register: ward_prometheus_file
+
     - name: Install Prometheus, unless the host has one
-      ansible.builtin.shell:
-        cmd: |
-          export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-          apt-get update && apt-get install --yes --no-install-recommends prometheus
-        creates: "{{ ward_prometheus_config }}"
+      ansible.builtin.import_tasks: programs.yml
+      vars:
+        ward_debian_packages: [prometheus]
+      when: not ward_prometheus_file.stat.exists
 
     - name: Copy the alert rules
       ansible.builtin.copy:

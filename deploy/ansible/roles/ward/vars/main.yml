@@ -7,6 +7,7 @@ ward_cluster_status: "{{ ward_as_service }} --data-dir /var/lib/ward/node/tls cl
 
 ward_home: /var/lib/ward/{{ ward_service }}
 ward_seal_file: /etc/ward/seal/root
+ward_is_scraped: "{{ ward_site.hosts[inventory_hostname].metrics is truthy }}"
 ward_writes_backups: "{{ 'nodes' in group_names or 'collector' in group_names }}"
 
 # What filter_plugins/ward_plan.py needs of the inventory.

@@ -1,0 +1,254 @@
+"""Finds mistakes in the inventory before any host is contacted. The other filters rely on it."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from difflib import get_close_matches
+from typing import Any, NamedTuple
+
+Table = Mapping[str, Any]
+
+GATEWAY_GROUPS = {"cores", "edges", "boxes"}
+GROUPS = {"nodes", "collector", "console", "monitoring", *GATEWAY_GROUPS}
+
+
+class Form(NamedTuple):
+    """What a variable's value must be."""
+
+    description: str
+    accepts: Callable[[Any], object]
+
+    def or_empty(self) -> Form:
+        return Form(self.description, lambda value: value in (None, "") or self.accepts(value))
+
+
+def inventory_problems(hostvars: Table, groups: Table) -> list[str]:
+    """Also checks the hosts that `--limit` leaves out, since the others' settings name them."""
+    memberships: dict[str, set[str]] = defaultdict(set)
+    for group in sorted(GROUPS):
+        for name in groups.get(group, []):
+            memberships[name].add(group)
+    hosts = {name: _variables(hostvars[name]) for name in memberships}
+
+    # A mistake in a group's variable is reported once.
+    concerned = defaultdict(list)
+    for name, variables in hosts.items():
+        found = list(_form_problems(variables))
+        for problem in found or _host_problems(name, variables, memberships[name]):
+            concerned[problem].append(name)
+
+    problems = [f"{_some(names)}: {problem}" for problem, names in concerned.items()]
+    return [*_group_problems(groups), *(problems or _conflicts(hosts, memberships))]
+
+
+def _variables(variables: Table) -> Table:
+    # Reading a variable evaluates it, so those of other playbooks are not read.
+    known = {*FORMS, "ansible_host", "ansible_port"}
+    return {name: variables[name] if name in known else None for name in variables}
+
+
+def _group_problems(groups: Table) -> Iterator[str]:
+    if not groups.get("nodes"):
+        yield "The group `nodes` has no host. List three there."
+    if len(groups.get("collector", [])) > 1:
+        yield "The group `collector` may have only one host."
+
+    for group in sorted(set(groups) - GROUPS):
+        for similar in get_close_matches(group.lower(), GROUPS, n=1, cutoff=0.75):
+            if ignored := sorted(set(groups[group]) - set(groups.get(similar, []))):
+                yield (
+                    f"{_some(ignored)}: The group `{group}` has no effect. "
+                    f"Call it `{similar}`, or give it a less similar name."
+                )
+
+
+def _form_problems(variables: Table) -> Iterator[str]:
+    for name, value in variables.items():
+        if name not in FORMS:
+            # A hospital may have variables of its own about its wards.
+            if name.startswith("ward"):
+                for similar in get_close_matches(name, FORMS, n=1, cutoff=0.85):
+                    yield f"{name} has no effect. Did you mean {similar}?"
+        elif not FORMS[name].accepts(value):
+            # The value is not repeated, since the options of a share may have a password.
+            yield f"Write {name} as {FORMS[name].description}.{_hint(value)}"
+
+
+def _hint(value: Any) -> str:
+    if value is None:
+        return " Or delete its empty line."
+    if isinstance(value, str) and value.startswith(("[", "{")):
+        return """ It is a text now. With -e, use JSON: -e '{"NAME": [VALUE]}'."""
+    return ""
+
+
+def _host_problems(name: str, variables: Table, groups: set[str]) -> Iterator[str]:
+    if len(groups & GATEWAY_GROUPS) > 1:
+        yield "A host runs one gateway: put it into only one of cores, edges and boxes."
+    if groups - {"boxes", "monitoring"} and not ADDRESS.accepts(_address(name, variables)):
+        yield "Set ansible_host or ward_address to the host's IPv4 address."
+
+    identity = variables.get("ward_id", name)
+    if groups & GATEWAY_GROUPS and not ID.accepts(identity):
+        yield f"Rename the host, or set ward_id, to {ID.description}."
+    elif "console" in groups and not ID.accepts(f"console-{identity}"):
+        yield "Rename the host, or set ward_id, to at most 56 of a-z 0-9 - . _"
+
+    if groups & {"nodes", "collector"} and not variables.get("ward_backup_share"):
+        yield f"Set ward_backup_share to {SHARE.description}."
+    if "cores" in groups and not variables.get("ward_archive_keep_days"):
+        yield f"Set ward_archive_keep_days to {RETENTION.description}."
+    if bool(variables.get("ward_ports")) != bool(variables.get("ward_server_networks")):
+        yield "Set both ward_ports and ward_server_networks, or neither."
+    if variables.get("ward_floating") and "edges" not in groups:
+        yield "Set ward_floating only for hosts of the group `edges`."
+
+
+def _conflicts(hosts: Table, memberships: Table) -> Iterator[str]:
+    users = defaultdict(list)
+    pairs = defaultdict(set)
+
+    for name, variables in hosts.items():
+        groups = memberships[name]
+        if groups & GATEWAY_GROUPS:
+            users[f"the id {variables.get('ward_id', name)}"].append(name)
+        if groups - {"boxes", "monitoring"}:
+            users[f"the address {_address(name, variables)}"].append(name)
+        if groups != {"monitoring"}:
+            login = f"{variables.get('ansible_host', name)}:{variables.get('ansible_port', 22)}"
+            users[f"the SSH server {login}"].append(name)
+        if floating := variables.get("ward_floating"):
+            pairs[floating.partition("/")[0]].add(variables.get("ward_group"))
+
+    for what, names in users.items():
+        if len(names) > 1:
+            yield f"{_some(names)} share {what}. Give each its own, or list one name in each group."
+
+    for address, edge_groups in pairs.items():
+        if len(edge_groups - {None}) > 1:
+            yield f"Give the edges of the floating address {address} the same ward_group."
+        if owners := users.get(f"the address {address}"):
+            yield f"{address} belongs to {_some(owners)}: set ward_floating to an unused address."
+
+
+def _address(name: str, variables: Table) -> Any:
+    return variables.get("ward_address", variables.get("ansible_host", name))
+
+
+def _some(names: list[str]) -> str:
+    rest = f" and {len(names) - 3} more" if len(names) > 3 else ""
+    return ", ".join(names[:3]) + rest
+
+
+def _matching(pattern: str) -> Callable[[Any], object]:
+    return lambda value: isinstance(value, str) and re.fullmatch(pattern, value)
+
+
+def _parsed_by(parse: Callable[[str], object]) -> Callable[[Any], object]:
+    def accepts(value: Any) -> bool:
+        try:
+            parse(str(value))
+        except ValueError:
+            return False
+        return True
+
+    return accepts
+
+
+def _number(least: int, most: int) -> Form:
+    # With `-e NAME=VALUE`, a number is a text.
+    return Form(
+        f"a number from {least} to {most}",
+        lambda value: str(value).isdecimal() and least <= int(value) <= most,
+    )
+
+
+def _list(example: str, accepts: Callable[[Any], object]) -> Form:
+    return Form(
+        f"a list such as [{example}]",
+        lambda value: isinstance(value, list) and all(accepts(item) for item in value),
+    )
+
+
+def _is_port_range(value: Any) -> bool:
+    ends = str(value).split("-", 1)
+    return all(_number(1, 65535).accepts(end) for end in ends) and int(ends[0]) <= int(ends[-1])
+
+
+def _is_floating(value: Any) -> object:
+    return _matching(r".+/\d+")(value) and _parsed_by(ipaddress.IPv4Interface)(value)
+
+
+def _is_share(value: Any) -> bool:
+    if not isinstance(value, Mapping):
+        return bool(value == "mounted")
+
+    # A blank would begin another field of /etc/fstab.
+    has_fields = set(value) - {"options"} == {"source", "type"}
+    return has_fields and all(_matching(r"\S+")(field) for field in value.values())
+
+
+def _is_file(value: Any) -> object:
+    return isinstance(value, Mapping) and value.get("src") and PATH.accepts(value.get("dest"))
+
+
+ADDRESS = Form("an IPv4 address", _parsed_by(ipaddress.IPv4Address))
+BOOLEAN = Form("true or false", lambda it: str(it).lower() in ("true", "false", "yes", "no"))
+# YAML reads 0417 as the number 271.
+ID = Form(
+    "1 to 64 of a-z 0-9 - . _, in quotes if it is a number",
+    _matching(r"(?!\.\.?$)[a-z0-9._-]{1,64}"),
+)
+PATH = Form("an absolute path without blanks or a final slash", _matching(r"(/[\w.@+-]+)+"))
+RETENTION = Form(
+    "a number of days, or `forever`", lambda it: re.fullmatch(r"forever|[1-9]\d*", str(it))
+)
+SETTINGS = Form("a table of settings", lambda it: isinstance(it, Mapping))
+SHARE = Form('`mounted`, or {source: "…", type: …, options: "…"} without blanks', _is_share)
+TEXT = Form("a text", lambda it: isinstance(it, str))
+
+FORMS = {
+    "ward_address": ADDRESS,
+    "ward_archive_dir": PATH.or_empty(),
+    "ward_archive_keep_days": RETENTION.or_empty(),
+    "ward_backup_mount": PATH,
+    "ward_backup_share": SHARE.or_empty(),
+    "ward_collector_settings": SETTINGS,
+    "ward_confirm": BOOLEAN,
+    "ward_console_options": TEXT.or_empty(),
+    "ward_device_port": Form("a port such as eth1", _matching(r"[\w.-]{1,15}")).or_empty(),
+    "ward_files": _list("{src: a.pem, dest: /etc/ward/a.pem}", _is_file),
+    "ward_floating": Form("an address such as 10.20.0.10/24", _is_floating).or_empty(),
+    "ward_floating_mac": BOOLEAN,
+    "ward_gateway_settings": SETTINGS,
+    "ward_group": ID.or_empty(),
+    "ward_id": ID,
+    "ward_metrics_address": ADDRESS.or_empty(),
+    "ward_new_cluster": BOOLEAN,
+    "ward_node_settings": SETTINGS,
+    "ward_operator_host": TEXT,
+    "ward_operator_options": TEXT,
+    "ward_operator_user": TEXT,
+    "ward_ports": _list("104, 2575-2999", _is_port_range),
+    "ward_prometheus_config": PATH,
+    "ward_release": TEXT,
+    "ward_replace": TEXT,
+    "ward_router_id": _number(1, 255),
+    "ward_server_networks": _list("10.30.0.0/24, 10.31.0.7", _parsed_by(ipaddress.ip_network)),
+    "ward_support_file": TEXT,
+    "ward_support_since": TEXT,
+    "ward_textfile_dir": PATH,
+    "ward_tolerated_faults": _list("DEVICE_NOT_FOUND", _matching(r"[A-Z0-9_]+")),
+    "ward_uid": _number(1, 2**31 - 1),
+    "ward_wait_seconds": _number(5, 86400),
+}
+
+
+class FilterModule:
+    """Ansible finds filters by this name."""
+
+    def filters(self) -> Table:
+        return {"ward_inventory_problems": inventory_problems}

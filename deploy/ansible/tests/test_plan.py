@@ -1,0 +1,101 @@
+"""What the playbook concludes from the hosts' state. `.ci/check quick` runs these tests."""
+
+from __future__ import annotations
+
+import json
+import unittest
+from typing import Any
+
+from ward_plan import Table, plan
+from ward_site import site
+
+GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"]}
+ADDRESSES = {"kms-1": "10.20.0.1", "kms-2": "10.20.0.2", "core-1": "10.20.0.5"}
+CLUSTER = {"id": "a", "nodes": {"10.20.0.2:7100": 2}, "gateways": ["core-1"]}
+CORE_SETTINGS = """
+id = "core-1"
+role = "core"
+archive = {keep_days = 30, dir = "/srv/archive"}
+bounds = {connect = ["10.30.0.7"], ports = ["104"]}
+"""
+
+EMPTY: Table = {
+    **dict.fromkeys(("cluster", "is_held", "has_operator")),
+    "format": "deb",
+    "version": "1",
+    "settings": {},
+    "enrolled": [],
+    "unpackaged": [],
+    "programs": [],
+}
+NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER}
+CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
+OPTIONS: Table = {
+    **dict.fromkeys(("archive_dir", "floating", "is_confirmed")),
+    "version": "1",
+    "keep_days": 30,
+    "backup_share": "mounted",
+    "backup_mount": "/mnt",
+    "server_networks": ["10.30.0.7"],
+    "ports": [104],
+    "node": {},
+    "gateway": {},
+    "replace": [],
+}
+
+
+def site_of(surveys: Table, may_create: bool = False) -> Table:
+    """A host without a survey is left out by `--limit`."""
+    hosts: Table = {name: {"ansible_host": address} for name, address in ADDRESSES.items()}
+    for name, survey in surveys.items():
+        hosts[name]["ward_survey"] = {"rc": 0, "stdout": json.dumps(survey)}
+    return site(hosts, GROUPS, list(surveys), may_create)
+
+
+def plan_of(name: str, found: Table, **options: Any) -> Table:
+    return plan(found, {**OPTIONS, "name": name, **options}, site_of({"kms-1": NODE, name: found}))
+
+
+class Plans(unittest.TestCase):
+    def assert_stops(self, result: Table, advice: str) -> None:
+        self.assertIn(advice, "\n".join(result["problems"]))
+
+    def test_matching_settings_are_not_written(self) -> None:
+        result = plan_of("core-1", CORE)
+        self.assertEqual(result["problems"] + result["changes"], [])
+        self.assertEqual(result["services"]["gateway"]["text"], "")
+
+    def test_only_dangerous_changes_need_a_confirmation(self) -> None:
+        changes: list[Table] = [{"keep_days": 29}, {"ports": [105]}, {"archive_dir": "/new"}]
+        for change in changes:
+            self.assert_stops(plan_of("core-1", CORE, **change), "ward_confirm")
+            self.assertFalse(plan_of("core-1", CORE, is_confirmed=True, **change)["problems"])
+
+        self.assertFalse(plan_of("core-1", CORE, keep_days="forever", ports=[104, 105])["problems"])
+
+    def test_a_known_host_without_its_data_stops_the_run(self) -> None:
+        self.assert_stops(plan_of("kms-2", EMPTY), "ward node remove 2")
+        self.assert_stops(plan_of("core-1", EMPTY), "ward_replace=core-1")
+        self.assertFalse(plan_of("core-1", EMPTY, replace=["core-1"])["problems"])
+
+    def test_a_held_package_stops_only_an_upgrade(self) -> None:
+        held = {**CORE, "is_held": True}
+        self.assertFalse(plan_of("core-1", held)["problems"])
+        self.assert_stops(plan_of("core-1", held, version="2"), "apt-mark unhold")
+
+    def test_broken_settings_are_named(self) -> None:
+        self.assert_stops(plan_of("kms-1", {**NODE, "settings": {"node": "["}}), "node/node.toml")
+
+    def test_a_new_cluster_needs_a_request_and_only_empty_hosts(self) -> None:
+        empty = dict.fromkeys(ADDRESSES, EMPTY)
+        self.assertFalse(site_of(empty, may_create=True)["problems"])
+        self.assert_stops(site_of(empty), "ward_new_cluster")
+        self.assert_stops(site_of({**empty, "core-1": CORE}, may_create=True), "enrolled core-1")
+        self.assert_stops(site_of({"kms-1": EMPTY}, may_create=True), "every host")
+
+    def test_the_first_operator_is_found_on_any_node(self) -> None:
+        reordered = site_of({"kms-1": NODE, "kms-2": {**NODE, "has_operator": True}})
+        self.assertEqual(reordered["operator_host"], "kms-2")
+
+    def test_no_task_goes_to_a_node_that_is_left_out(self) -> None:
+        self.assertEqual(site_of({"kms-2": NODE})["operator_host"], "kms-2")
