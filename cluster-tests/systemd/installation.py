@@ -178,21 +178,47 @@ class Installation:
 
     def _upgrade_after_harden(self) -> None:
         self._release = build_release(self._program, revision=2)
-        index = self._release / "apt/InRelease"
-        signed = index.read_text()
+        self._refuse_wrong_releases()
+        self._refuse_fatal_restart()
 
-        index.write_text(signed.replace("\nDate:", "\nNote: changed\nDate:"))
-        # That machine has no SSH server, so only the scheduled backup lets the run reach apt.
-        away = f"--extra-vars=ward_operator_host={SERVER}"
-        output = self._play("bad-signature", away, "--limit=kms-2", must_fail=True)
-        require("BADSIG" in output, "a release that was changed after signing is refused")
-
-        index.write_text(signed)
         self._play("upgrade")
         require(self._site.runs(self._release), "an upgrade needs no administrator")
 
         self._monitor.wait_for_answers()
         self._site.wait_until_well()
+
+    def _refuse_wrong_releases(self) -> None:
+        output = self._play("other-key", "-e", f"ward_signing_key={'A' * 40}", must_fail=True)
+        require("is not the key" in output, "a release of another signer is refused")
+
+        index = self._release / "apt/InRelease"
+        signed = index.read_text()
+        index.write_text(signed.replace("\nDate:", "\nNote: changed\nDate:"))
+        output = self._play("changed", must_fail=True)
+        require("changed after signing" in output, "so is one that was changed after signing")
+        index.write_text(signed)
+
+        key = self._site.hosts["kms-2"].path("/etc/ward-release.asc")
+        trusted = key.read_text()
+        key.write_text(next(key.parent.glob("apt/trusted.gpg.d/*.asc")).read_text())
+        output = self._play("other-first-key", "--limit=kms-2", must_fail=True)
+        require("NO_PUBKEY" in output, "a host accepts only its first key")
+        key.write_text(trusted)
+
+    def _refuse_fatal_restart(self) -> None:
+        core = self._site.hosts["kms-2"]
+        main_pid = "systemctl show --property=MainPID ward-gateway"
+        before = core.shell(main_pid)
+        core.shell("chown root: /var/lib/ward/gateway/gateway.toml")
+
+        # That machine has no SSH server.
+        away = f"--extra-vars=ward_operator_host={SERVER}"
+        output = self._play("unreadable", away, "--limit=kms-2", must_fail=True)
+        require("NO backup was saved" in output, "an operator's host that is away is reported")
+
+        is_spared = "might not start again" in output and core.shell(main_pid) == before
+        require(is_spared, "a core that could not start again is not restarted")
+        core.shell("chown ward: /var/lib/ward/gateway/gateway.toml")
 
     def _change_while_box_is_off(self) -> None:
         site = self._site

@@ -12,6 +12,7 @@ from typing import Any
 from hospital import SERVER
 from hosts import Host
 from network import Namespace, Router
+from package import signing_key
 from processes import Failure, run, wait_until
 from traffic import in_background
 
@@ -123,6 +124,7 @@ class Site:
         return versions == {version_of(release)} and files == {"/usr/bin/ward"}
 
     def start_playbook(self, name: str, release: Path, *arguments: str) -> subprocess.Popen[bytes]:
+        self.variables["ward_signing_key"] = signing_key()
         inventory = Path("hospital.json").absolute()
         children = {group: {"hosts": hosts} for group, hosts in self.groups.items()}
         inventory.write_text(json.dumps({"all": {"vars": self.variables, "children": children}}))

@@ -52,6 +52,12 @@ def build_release(program: Path, revision: int = 1) -> Path:
     return folder
 
 
+def signing_key() -> str:
+    """The fingerprint of the key of `build_release`."""
+    lines = run("gpg", "--homedir=gnupg", "--with-colons", "--list-keys").splitlines()
+    return next(line.split(":")[9] for line in lines if line.startswith("fpr:"))
+
+
 def _copy_units(source: Path, destination: Path) -> None:
     destination.mkdir(parents=True)
 

@@ -5,6 +5,9 @@ all:
     # Logs in with SSH, and may use sudo.
     ansible_user: admin
 
+    # Required: the fingerprint of the release's key. Get it from the person who signed.
+    ward_signing_key:
+
     # Required: the days after which archived messages are deleted, or `forever`.
     ward_archive_keep_days:
 

@@ -10,6 +10,7 @@ from typing import Any
 from ward_inventory import FORMS, inventory_problems
 
 COMMON = {
+    "ward_signing_key": "12AB " * 10,
     "ward_archive_keep_days": 30,
     "ward_backup_share": "mounted",
     "ward_server_networks": ["10.30.0.0/24"],
@@ -40,6 +41,7 @@ REFUSED: dict[str, list[Any]] = {
     "ward_tolerated_faults": ["DEVICE_NOT_FOUND"],
     "ward_files": [["a.pem"], [{"src": "a.pem"}]],
     "ward_confirm": ["maybe"],
+    "ward_signing_key": ["12AB12AB", "it@hospital.example"],
 }
 
 
@@ -93,7 +95,8 @@ class Inventory(unittest.TestCase):
         self.assertEqual(problems(group="printers"), "")
         self.assertIn("mean ward_archive_dir?", problems(ward_archiv_dir="/srv"))
 
-    def test_retention_and_share_are_required(self) -> None:
+    def test_key_retention_and_share_are_required(self) -> None:
+        self.assertIn("Set ward_signing_key", problems(group="nodes", ward_signing_key=None))
         self.assertIn("Set ward_archive", problems(group="cores", ward_archive_keep_days=None))
         self.assertIn("Set ward_backup_share", problems(group="nodes", ward_backup_share=None))
 

@@ -111,10 +111,20 @@ class Service:
             self.restart()
 
     def restart(self) -> None:
-        # A gateway's start has no time limit, so `wait` watches it.
         run("systemctl", "daemon-reload")
+        if self.unit_property("ActiveState") == "active":
+            self.check_next_start()
+
+        # A gateway's start has no time limit, so `wait` watches it.
         run("systemctl", "restart", "--no-block", self.unit)
         self.report("restarted")
+
+    def check_next_start(self) -> None:
+        """Files may have changed since the last start, and a new program may refuse them."""
+        try:
+            self.check_settings(self.config)
+        except Failure as cause:
+            raise Failure(f"{self.unit} still runs, but might not start again: {cause}") from cause
 
     def check_settings(self, path: Path) -> None:
         run(PROGRAM, self.name, "--config", str(path), "--check")
@@ -205,6 +215,7 @@ class Gateway(Service):
             query_gateway("reload")
             self.report("reloaded")
         if is_replaced:
+            self.check_next_start()
             run(PROGRAM, "gateway", "upgrade", "--config", GATEWAY_CONFIG)
             self.report("handed over to the new program")
 

@@ -99,6 +99,8 @@ def _host_problems(name: str, variables: Table, groups: set[str]) -> Iterator[st
 
     if groups & {"nodes", "collector"} and not variables.get("ward_backup_share"):
         yield f"Set ward_backup_share to {SHARE.description}."
+    if "nodes" in groups and not variables.get("ward_signing_key"):
+        yield f"Set ward_signing_key to {FINGERPRINT.description}."
     if "cores" in groups and not variables.get("ward_archive_keep_days"):
         yield f"Set ward_archive_keep_days to {RETENTION.description}."
     if bool(variables.get("ward_ports")) != bool(variables.get("ward_server_networks")):
@@ -197,6 +199,10 @@ def _is_file(value: Any) -> object:
 
 ADDRESS = Form("an IPv4 address", _parsed_by(ipaddress.IPv4Address))
 BOOLEAN = Form("true or false", lambda it: str(it).lower() in ("true", "false", "yes", "no"))
+FINGERPRINT = Form(
+    "the 40 hex digits of the fingerprint that the release's signer gave you",
+    _matching(r"([0-9A-Fa-f] *){40}"),
+)
 # YAML reads 0417 as the number 271.
 ID = Form(
     "1 to 64 of a-z 0-9 - . _, in quotes if it is a number",
@@ -238,6 +244,7 @@ FORMS = {
     "ward_replace": TEXT,
     "ward_router_id": _number(1, 255),
     "ward_server_networks": _list("10.30.0.0/24, 10.31.0.7", _parsed_by(ipaddress.ip_network)),
+    "ward_signing_key": FINGERPRINT.or_empty(),
     "ward_support_file": TEXT,
     "ward_support_since": TEXT,
     "ward_textfile_dir": PATH,

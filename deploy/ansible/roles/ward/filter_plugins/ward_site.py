@@ -51,6 +51,7 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         "problems": problems,
         "is_new": not members,
         "member": member,
+        "node_versions": [surveys[name]["version"] for name in members],
         "operator_host": next(iter(with_operator), member),
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",

@@ -51,4 +51,4 @@
 
     - name: Save backups before an upgrade
       ansible.builtin.include_tasks: backups.yml
-      when: ward_writes_backups and ward_found.version not in ['', ward_version]
+      when: ward_writes_backups
