@@ -1,7 +1,6 @@
-//! The console's pages of a generated hospital. With `WARD_SCREENSHOTS=docs/images` this test makes
-//! the screenshots of the documents again.
+//! The console's pages of a generated hospital.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use cluster_tests::scenario::hospital::{Case, Hospital, Size};
@@ -57,19 +56,6 @@ fn the_first_screen_says_which_device_is_new_which_is_silent_and_why_one_is_refu
         let is_answered = groups.any(|group| group.contains(text) && group.contains(id));
         assert!(is_answered, "{id}, {text}:\n{visible}");
     }
-    copy_if_requested(&images);
     drop(runtime);
     stack.stop();
-}
-
-#[expect(clippy::disallowed_methods, reason = "a test has no options")]
-fn copy_if_requested(images: &Path) {
-    let Some(folder) = std::env::var_os("WARD_SCREENSHOTS") else {
-        return;
-    };
-    for page in ["overview", "devices", "device"] {
-        let name = format!("console-{page}.png");
-        let target = PathBuf::from(ROOT).join(&folder).join(&name);
-        std::fs::copy(images.join(name), target).expect("the folder exists");
-    }
 }
