@@ -16,6 +16,8 @@
       # The first operator may be revoked, and an upgrade should need no person's key.
       failed_when: false
       ignore_unreachable: true
+      # Otherwise Ansible ends the run even for an unreachable host that it ignores.
+      any_errors_fatal: false
 
     - name: Show why that has failed
       ansible.builtin.debug:
