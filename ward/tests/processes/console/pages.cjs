@@ -73,8 +73,8 @@ async function overviewShowsNewAndRefusedDevicesWithoutReload({ page, listeners 
   await attention.getByText("New in the last 7 days: 2 devices").waitFor();
   await attention.getByText("Backups are missing or fail").waitFor();
   await attention.getByText(MARKUP).first().waitFor();
-  // The refused address is an unknown host, which has sent nothing.
-  await page.getByText("2 of 2 sending devices").waitFor();
+  // Nothing of the refused device has arrived, so its protection is not known.
+  await page.getByText("2 of 3, 1 not known").waitFor();
   await page
     .getByRole("region", { name: "Who talks to whom" })
     .getByRole("link", { name: /^lab/ })
