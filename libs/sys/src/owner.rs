@@ -136,6 +136,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "ci: needs root"]
     fn what_root_creates_belongs_to_the_owner_of_a_private_folder() {
         let Some(dir) = folder_of_user() else { return };
         let inner = dir.path().join("gateway");
@@ -147,6 +148,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "ci: needs root"]
     fn links_get_a_user_no_file_of_root() {
         let Some(dir) = folder_of_user() else { return };
         let of_root = tempfile::tempdir().unwrap();
