@@ -39,6 +39,7 @@ fn hidden_and_mistyped_names_are_found() {
             "`ward device edit a --owner 'x --y'`, `ward device …`",
             None,
         ),
+        ("`sudo -u ward tee -a FILE`", None),
         ("```text\nward was here\n```", None),
     ] {
         let root = definition();
@@ -87,15 +88,23 @@ fn unknown_name(root: &Command, line: &str) -> Option<String> {
     let line = line.split(" #").next()?;
     line.split(['|', ';', '&', '(', ')']).find_map(|command| {
         let tokens: Vec<_> = command.split_whitespace().collect();
-        let at = tokens.iter().position(|token| !is_before_program(token))?;
-        let at = at + usize::from(tokens[at..].starts_with(&["ward", "ward"]));
-        let is_ward = tokens[at] == "ward" || tokens[at].ends_with("/ward");
-        is_ward.then(|| unknown_argument(root, &tokens[at + 1..]))?
+        let (program, arguments) = from_program(&tokens).split_first()?;
+        let is_ward = *program == "ward" || program.ends_with("/ward");
+        is_ward.then(|| unknown_argument(root, arguments))?
     })
 }
 
+/// The tokens of a command without what precedes its program, such as `sudo -u ward`.
+fn from_program<'a>(tokens: &'a [&'a str]) -> &'a [&'a str] {
+    match tokens {
+        ["-u", _user, rest @ ..] => from_program(rest),
+        [first, rest @ ..] if is_before_program(first) => from_program(rest),
+        _ => tokens,
+    }
+}
+
 fn is_before_program(token: &str) -> bool {
-    ["$", "sudo", "-u", "do", "time"].contains(&token) || token.contains('=')
+    ["$", "sudo", "do", "time"].contains(&token) || token.contains('=')
 }
 
 fn unknown_argument(root: &Command, tokens: &[&str]) -> Option<String> {
