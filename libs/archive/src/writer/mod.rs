@@ -18,6 +18,7 @@ pub mod data_keys;
 mod deferred;
 mod destination;
 mod device_names;
+mod drop_cause;
 mod durable_reply;
 mod failed_start;
 mod flow;

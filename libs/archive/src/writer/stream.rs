@@ -23,6 +23,7 @@ use protocols::message_framer::MessageFramer;
 use self::gap::OpenGap;
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
+use super::drop_cause::DropCause;
 use super::gap_log::GapLog;
 use super::message::MessageWriter;
 use super::metrics;
@@ -40,8 +41,7 @@ pub(super) struct WriteContext<'a> {
     pub(super) backpressure: &'a Backpressure,
     pub(super) now: Instant,
     pub(super) now_ms: u64,
-    /// Why bytes that the queue dropped are missing.
-    pub(super) loss: GapCause,
+    pub(super) drop_cause: DropCause,
     pub(super) without_key: WithoutKey,
     /// The flow's other direction, whose message may have to be written first.
     other: Option<&'a mut ArchivedStream>,
@@ -59,7 +59,7 @@ impl<'a> WriteContext<'a> {
     pub(super) fn new(
         (writer, gap_log): (&'a mut SegmentWriter, &'a mut GapLog),
         (keys, backpressure): (&'a dyn DataKeyProvider, &'a Backpressure),
-        loss: GapCause,
+        drop_cause: DropCause,
     ) -> Self {
         Self {
             writer,
@@ -68,7 +68,7 @@ impl<'a> WriteContext<'a> {
             backpressure,
             now: sys::clock::monotonic(),
             now_ms: sys::clock::wall_ms(),
-            loss,
+            drop_cause,
             without_key: WithoutKey::Wait,
             other: None,
         }
@@ -83,7 +83,7 @@ impl<'a> WriteContext<'a> {
             backpressure: self.backpressure,
             now: self.now,
             now_ms: self.now_ms,
-            loss: self.loss,
+            drop_cause: self.drop_cause,
             without_key: self.without_key,
             other: Some(other),
         }
@@ -171,8 +171,8 @@ impl ArchivedStream {
         }
         let begins = piece.offset + from as u64;
         if begins > self.position + self.waiting.len() as u64 {
-            let loss = context.loss;
-            self.miss(begins, loss, context);
+            let cause = context.drop_cause.since(self.last_byte);
+            self.miss(begins, cause, context);
         }
         self.last_byte = context.now;
         let waiting = std::mem::take(&mut self.waiting);
@@ -219,8 +219,8 @@ impl ArchivedStream {
         context: &mut WriteContext<'_>,
     ) -> bool {
         if offset > self.position + self.waiting.len() as u64 {
-            let loss = context.loss;
-            self.miss(offset, loss, context);
+            let cause = context.drop_cause.since(self.last_byte);
+            self.miss(offset, cause, context);
         }
         if !self.wait_for_nothing(context) {
             return false;

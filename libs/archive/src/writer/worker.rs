@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use envelope::id::FlowId;
-use envelope::segment::{Entry, Gap, GapCause, Range, Series};
+use envelope::segment::{Entry, Gap, Range, Series};
 use protocols::protocol::Protocol;
 use tokio::sync::oneshot;
 
@@ -20,6 +20,7 @@ use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::deferred::DeferredEvents;
 use super::destination::Destination;
+use super::drop_cause::DropCause;
 use super::flow::{ArchivedFlow, StreamEvent};
 use super::gap_log::{GapListener, GapLog};
 use super::key_wait::KeyWait;
@@ -57,8 +58,7 @@ pub(super) struct Worker {
     next_sweep: Instant,
     /// Set while the disk does not take what is written.
     stalled: bool,
-    /// What the queue dropped until this is past was dropped because of the disk.
-    storage_loss: bool,
+    drop_cause: DropCause,
 }
 
 /// What the archive's thread works with and does not own.
@@ -98,7 +98,9 @@ impl Worker {
             left_pending_bytes: 0,
             next_sweep: sys::clock::monotonic(),
             stalled: false,
-            storage_loss: false,
+            drop_cause: DropCause::Overload {
+                disk_recovered: None,
+            },
         }
     }
 
@@ -142,7 +144,7 @@ impl Worker {
         let mut is_empty = false;
         while !self.writers.is_full() && !self.stalled {
             let Some(event) = self.deferred.next(&mut self.receiver) else {
-                self.storage_loss = false;
+                self.drop_cause.note_empty_queue();
                 is_empty = true;
                 break;
             };
@@ -220,11 +222,10 @@ impl Worker {
         id: FlowId,
         work: impl FnOnce(&mut ArchivedFlow, &mut WriteContext<'_>) -> T,
     ) -> Option<T> {
-        let loss = self.loss();
         let flow = self.flows.get_mut(&id)?;
         let resources = (self.keys.as_ref(), self.backpressure.as_ref());
         let out = (self.writers.of(flow.series()), &mut self.gap_log);
-        let mut context = WriteContext::new(out, resources, loss);
+        let mut context = WriteContext::new(out, resources, self.drop_cause);
 
         if let Some(at_ms) = flow.buffered_ms() {
             self.buffering.remove(&(at_ms, id));
@@ -245,19 +246,9 @@ impl Worker {
     }
 
     fn context(&mut self, series: Series) -> WriteContext<'_> {
-        let loss = self.loss();
         let resources = (self.keys.as_ref(), self.backpressure.as_ref());
         let out = (self.writers.of(series), &mut self.gap_log);
-        WriteContext::new(out, resources, loss)
-    }
-
-    /// Why bytes that the queue dropped are missing.
-    fn loss(&self) -> GapCause {
-        if self.storage_loss {
-            GapCause::Storage
-        } else {
-            GapCause::QueueFull
-        }
+        WriteContext::new(out, resources, self.drop_cause)
     }
 
     fn fire_timers(&mut self) {
@@ -292,7 +283,7 @@ impl Worker {
 
     /// Writes of which devices whole flows were missed.
     fn note_missed(&mut self) {
-        let cause = self.loss();
+        let cause = self.drop_cause.since(sys::clock::monotonic());
         for (device, missed) in self.receiver.take_missed() {
             let gap = Gap {
                 cause,
@@ -370,7 +361,7 @@ impl Worker {
     fn end_flows(&mut self) {
         for mut flow in std::mem::take(&mut self.flows).into_values() {
             let mut context = self.context(flow.series());
-            context.loss = GapCause::Shutdown;
+            context.drop_cause = DropCause::Shutdown;
             flow.stop(&mut context);
             self.receiver.flow_done();
         }

@@ -380,16 +380,15 @@ fn a_full_disk_blocks_no_flow_and_archiving_resumes_after_it() {
         }
         std::fs::rename(&renamed, rig.path()).unwrap();
         rig.flush();
+        // This reveals the last gap only after the disk has recovered.
         flow.taps.to_service.record(&message(400));
         rig.close(flow);
         rig.flush();
         let gaps = until("the gap", || {
             Some(rig.gaps()).filter(|gaps| !gaps.is_empty())
         });
-        assert!(
-            gaps.iter().any(|gap| gap.gap.cause == GapCause::Storage),
-            "{gaps:?}"
-        );
+        let last = gaps.iter().max_by_key(|gap| gap.gap.ranges[0].to).unwrap();
+        assert_eq!(last.gap.cause, GapCause::Storage, "{gaps:?}");
         let objects = rig.objects();
         let archived_bytes: u64 = objects.iter().map(|object| object.bytes).sum();
         let lost: u64 = gaps

@@ -8,6 +8,7 @@ use envelope::segment::Series;
 use tokio::sync::oneshot;
 
 use super::Worker;
+use crate::writer::drop_cause::DropCause;
 use crate::writer::flow::ArchivedFlow;
 use crate::writer::limits::AWAITED_COMMIT_BYTES;
 use crate::writer::queue::CommitRequest;
@@ -111,7 +112,7 @@ impl Worker {
 
             // Many syncs in a row are no sign of a disk that hangs.
             if result.is_ok() && !self.stalled {
-                self.storage_loss |= self.backpressure.is_late();
+                self.note_hung_disk();
                 self.backpressure.record_progress();
             }
         }
@@ -159,8 +160,7 @@ impl Worker {
                     tracing::info!("the archive can be written again");
                 }
                 self.stalled = false;
-                // A disk that hangs returns no error, and takes the bytes in the end.
-                self.storage_loss |= self.backpressure.is_late();
+                self.note_hung_disk();
                 true
             }
             Err(error) => {
@@ -168,10 +168,17 @@ impl Worker {
                     tracing::error!(%error, "the archive cannot be written; it is tried again");
                 }
                 self.stalled = true;
-                self.storage_loss = true;
+                self.drop_cause = DropCause::Disk;
                 self.backpressure.record_failure();
                 false
             }
+        }
+    }
+
+    /// A disk that hangs returns no error, and takes the bytes in the end.
+    fn note_hung_disk(&mut self) {
+        if self.backpressure.is_late() {
+            self.drop_cause = DropCause::Disk;
         }
     }
 }
