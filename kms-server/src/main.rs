@@ -31,7 +31,7 @@ fn main() -> ExitCode {
     let warnings = sys::harden::process();
     let arguments = Arguments::parse();
     let _log = common::version::start_log("node", &arguments.log, &warnings);
-    match serve(arguments) {
+    match serve(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             sys::terminal::print_error(error.reason(), &error);
@@ -40,8 +40,11 @@ fn main() -> ExitCode {
     }
 }
 
-#[tokio::main]
-async fn serve(arguments: Arguments) -> Result<(), NodeError> {
+fn serve(arguments: &Arguments) -> Result<(), NodeError> {
     let config = Config::load(&arguments.config)?;
-    kms_server::run(config, arguments.supervised).await
+    let runtime = tokio::runtime::Runtime::new().expect("the process can start threads");
+
+    let outcome = runtime.block_on(kms_server::run(config, arguments.supervised));
+    runtime.shutdown_timeout(kms_server::node::BLOCKED_THREADS_TIMEOUT);
+    outcome
 }

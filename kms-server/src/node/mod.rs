@@ -44,6 +44,6 @@ pub use init::{InitOptions, Initialized, Operator, init};
 pub use join::{Joined, join};
 pub use restore::{RestoreOptions, Restored, restore};
 pub use run::{run, run_until};
-pub use running_servers::STOP_MAX;
+pub use running_servers::{BLOCKED_THREADS_TIMEOUT, STOP_MAX};
 pub use submit_share::{UnsealProgress, submit_share};
 pub use undone::{ReadLog, Undone, UndoneChange};

@@ -120,6 +120,9 @@ impl RunningServers {
 pub const STOP_MAX: Duration =
     Duration::from_secs(3 * DRAIN_DEADLINE.as_secs() + 2 * HANDOVER_DEADLINE.as_secs());
 
+/// How long a program then waits for threads that still block. Ending them is as safe as a crash.
+pub const BLOCKED_THREADS_TIMEOUT: Duration = Duration::from_secs(2);
+
 async fn all(tasks: &mut JoinSet<&'static str>) {
     while tasks.join_next().await.is_some() {}
 }

@@ -36,9 +36,9 @@ pub(crate) struct RemoveArguments {
 pub(crate) fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure> {
     let _log = common::version::start_log("node", &arguments.log, warnings);
     let config = kms_server::Config::load(&arguments.config).map_err(NodeError::from)?;
-    runtime::block_on_threads(
-        async move { Ok(kms_server::run(config, arguments.supervised).await?) },
-    )
+    runtime::block_on_threads_within(kms_server::node::BLOCKED_THREADS_TIMEOUT, async move {
+        Ok(kms_server::run(config, arguments.supervised).await?)
+    })
 }
 
 pub(crate) async fn remove(global: &GlobalOptions, which: RemoveArguments) -> Result<(), Failure> {
