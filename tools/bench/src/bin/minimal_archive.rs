@@ -17,6 +17,7 @@ use std::sync::mpsc;
 
 use bench::gateway::load::MESSAGE_BYTES;
 use bench::gateway::minimal::{Records, bulk_sealer, root_hasher};
+use bench::gateway::paced::BulkPace;
 use clap::Parser;
 use cluster_tests::statistics::median;
 use envelope::id::ObjectId;
@@ -35,8 +36,8 @@ struct Args {
     /// Print only the disk's rate in Gbit/s: the highest of the rows that only write and sync.
     #[arg(long)]
     disk: bool,
-    /// Print only the last row for one thread, with the archive's scheduling policy: a load beside
-    /// `bench_gateway --loads mixed`.
+    /// Print only the last row for one thread, at 1 Gbit/s and with the archive's scheduling
+    /// policy: a load beside `bench_gateway --loads mixed`.
     #[arg(long, conflicts_with = "disk")]
     beside: bool,
 }
@@ -48,9 +49,10 @@ enum Step {
     Hash,
     WriteCached,
     WriteDirect,
+    Pace,
 }
 
-use Step::{Checksum, Hash, Seal, WriteCached, WriteDirect};
+use Step::{Checksum, Hash, Pace, Seal, WriteCached, WriteDirect};
 
 const ROWS: [(&str, &[Step]); 7] = [
     ("seal", &[Seal]),
@@ -76,7 +78,7 @@ fn main() -> io::Result<()> {
     }
     if args.beside {
         sys::scheduling::set_batch()?;
-        let (gbit, cpu) = measure(&args, &[Seal, Checksum, Hash, WriteDirect], 1)?;
+        let (gbit, cpu) = measure(&args, &[Seal, Checksum, Hash, WriteDirect, Pace], 1)?;
         println!("{gbit:.1} Gbit/s, {cpu:.2} CPU-seconds a GB");
         return Ok(());
     }
@@ -156,7 +158,9 @@ fn measure(args: &Args, steps: &[Step], threads: usize) -> io::Result<(f64, f64)
 
 /// Without [`Seal`], the other steps get the entries of the first write again and again.
 fn segment(dir: &Path, steps: &[Step]) -> io::Result<()> {
-    let mut file = create(dir, steps)?;
+    let path = dir.join(ObjectId::random().to_string());
+    let mut file = create(&path, steps)?;
+    let mut pace = BulkPace::start();
     let mut sealer = bulk_sealer();
     let mut root = root_hasher();
     let piece = vec![0x5a; PIECE_BYTES];
@@ -191,21 +195,24 @@ fn segment(dir: &Path, steps: &[Step]) -> io::Result<()> {
             file.write_all(&buffer[start..])?;
             if write.is_multiple_of(COMMIT_BYTES / WRITE_BYTES) {
                 sys::durable::sync_data(file)?;
+                sys::page_cache::release(&path, (write * WRITE_BYTES) as u64);
             }
+        }
+        if steps.contains(&Pace) {
+            pace.wait_after(WRITE_BYTES);
         }
     }
     Ok(())
 }
 
 /// A new file, if one of the steps writes.
-fn create(dir: &Path, steps: &[Step]) -> io::Result<Option<File>> {
+fn create(path: &Path, steps: &[Step]) -> io::Result<Option<File>> {
     let mut options = OpenOptions::new();
     if steps.contains(&WriteDirect) {
         options.custom_flags(OFlags::DIRECT.bits().cast_signed());
     } else if !steps.contains(&WriteCached) {
         return Ok(None);
     }
-    let path = dir.join(ObjectId::random().to_string());
     options.write(true).create_new(true).open(path).map(Some)
 }
 

@@ -13,7 +13,7 @@ pub mod load;
 pub mod minimal;
 pub mod mixed;
 pub mod observe;
-mod paced;
+pub mod paced;
 pub mod peers;
 #[cfg(feature = "programs")]
 pub mod plot;

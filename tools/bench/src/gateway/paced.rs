@@ -35,20 +35,36 @@ pub(super) fn monitor(address: SocketAddr, length: Duration) -> io::Result<Histo
     Ok(latencies)
 }
 
-/// Sends one stream at [`BULK_GBIT`] until `is_over`. It catches up after a stall.
+/// Sends one stream at [`BULK_GBIT`] until `is_over`.
 pub(super) fn bulk(address: SocketAddr, is_over: &AtomicBool) -> io::Result<()> {
     let mut stream = TcpStream::connect(address)?;
     stream.set_write_timeout(Some(wait::DEADLINE))?;
     let chunk = vec![0x5a; BULK_CHUNK];
-    let interval = Duration::from_secs_f64(BULK_CHUNK as f64 * 8.0 / (BULK_GBIT * 1e9));
 
-    let mut planned = sys::clock::monotonic();
+    let mut pace = BulkPace::start();
     while !is_over.load(Ordering::Relaxed) {
         stream.write_all(&chunk)?;
-        planned += interval;
-        sleep_until(planned);
+        pace.wait_after(BULK_CHUNK);
     }
     Ok(())
+}
+
+/// Slows work on bytes to 1 Gbit/s. It catches up after a stall.
+pub struct BulkPace {
+    planned: Instant,
+}
+
+impl BulkPace {
+    pub fn start() -> Self {
+        Self {
+            planned: sys::clock::monotonic(),
+        }
+    }
+
+    pub fn wait_after(&mut self, bytes: usize) {
+        self.planned += Duration::from_secs_f64(bytes as f64 * 8.0 / (BULK_GBIT * 1e9));
+        sleep_until(self.planned);
+    }
 }
 
 /// A latency counts from the planned time, so a stall counts for every request that it delays.
