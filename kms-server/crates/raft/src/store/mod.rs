@@ -15,8 +15,10 @@ mod entry;
 mod tests;
 
 use std::io;
+use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::mpsc;
 use std::time::Duration;
 
 use kms_server_state::{Index, Write};
@@ -60,6 +62,9 @@ pub(crate) struct Store {
     /// is dropped, sled flushes everything and blocks all writes. So these handles are dropped with
     /// the store.
     dropped: Vec<sled::Tree>,
+    /// Dropping it lets the thread of [`Self::close_in_background`] begin. It must be the last
+    /// field, so that this thread has the last handles.
+    close_signal: Option<mpsc::Sender<()>>,
 }
 
 /// A generation that is complete.
@@ -134,7 +139,7 @@ impl Store {
             });
         }
         let number = numbers.last().map_or(1, |last| last + 1);
-        Ok(Self {
+        let mut store = Self {
             tree: db.open_tree(name(number)).map_err(sled_error)?,
             db,
             number,
@@ -146,7 +151,16 @@ impl Store {
             is_given_up: false,
             former,
             dropped: Vec::new(),
-        })
+            close_signal: None,
+        };
+
+        // sled writes a large value at once, to a file named after its position in sled's log.
+        // After a kill it removes such files only if some of that log was written. Otherwise the
+        // next large value at the same position fails, because its file exists.
+        if !store.db.was_recovered() {
+            store.attempt(Self::flush);
+        }
+        Ok(store)
     }
 
     pub(crate) fn applied(&self) -> &AppliedPosition {
@@ -277,7 +291,13 @@ impl Store {
     }
 
     fn make_obsolete(&mut self, superfluous: Vec<ObsoleteGeneration>) -> ObsoleteTrees {
-        let numbers = superfluous.iter().map(|former| former.number).collect();
+        // Dropping a tree reads it, and a failed sled may wait for ever for a page to be written.
+        let numbers = if self.is_given_up {
+            Vec::new()
+        } else {
+            superfluous.iter().map(|former| former.number).collect()
+        };
+
         let trees = superfluous.into_iter().map(|former| former.tree);
         self.dropped.extend(trees);
         ObsoleteTrees {
@@ -285,12 +305,34 @@ impl Store {
             numbers,
         }
     }
+
+    /// Leaves the last handles of sled to a thread that nobody waits for. Dropping them flushes,
+    /// and once sled has failed to write the file of a large value, no flush ends.
+    fn close_in_background(&mut self) {
+        let (signal, store_dropped) = mpsc::channel();
+        self.close_signal.replace(signal);
+
+        // `db` has a handle of every other tree. If the thread cannot start, all are leaked.
+        let handles = ManuallyDrop::new((self.db.clone(), self.dropped.clone()));
+        let close = move || {
+            // Nothing is sent: this ends when the sender is dropped.
+            store_dropped.recv().unwrap_or(());
+            drop(ManuallyDrop::into_inner(handles));
+        };
+
+        let thread = std::thread::Builder::new().name("sled-close".to_owned());
+        drop(thread.spawn(close));
+    }
 }
 
 impl Drop for Store {
     fn drop(&mut self) {
         // sled flushes when it is dropped.
         self.attempt(Self::write_batch);
+
+        if self.is_given_up {
+            self.close_in_background();
+        }
     }
 }
 

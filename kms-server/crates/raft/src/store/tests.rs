@@ -1,7 +1,9 @@
 //! A snapshot and the stored changes are the state, wherever a process ended.
 
-use std::io;
 use std::path::Path;
+use std::sync::mpsc;
+use std::time::Duration;
+use std::{fs, io, thread};
 
 use kms_server_state::{Index, NodeId, Record, RecordId, Write};
 use openraft::alias::LeaderIdOf;
@@ -261,4 +263,63 @@ fn a_failed_store_is_replaced_when_a_snapshot_is_installed() {
     assert_eq!(store.applied().index(), 10);
     drop(store);
     assert_eq!(state(dir.path(), 9, &[put(7, 7)]), (9, vec![put(7, 7)]));
+}
+
+/// So large that sled writes it to a file of its own, in `blobs`.
+fn blob() -> Write {
+    let id = RecordId::Acknowledgement("x".repeat(200_000), String::new());
+    (id, Some(Record::Acknowledgement(1)))
+}
+
+fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
+        let entry = entry.unwrap();
+        let copy = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            copy_folder(&entry.path(), &copy);
+        } else {
+            fs::copy(entry.path(), copy).unwrap();
+        }
+    }
+}
+
+// Mutation: a new store is not flushed.
+#[test]
+fn a_new_store_that_was_killed_stores_the_same_large_batch_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut running = open(dir.path(), 0).unwrap();
+    apply(&mut running, 1, &[blob()]);
+
+    // A kill leaves the files without what sled buffers.
+    let killed = tempfile::tempdir().unwrap();
+    copy_folder(dir.path(), killed.path());
+
+    let mut store = open(killed.path(), 0).unwrap();
+    assert_eq!(store.applied().index(), 0);
+    apply(&mut store, 1, &[blob()]);
+    assert!(!store.is_given_up);
+
+    drop(store);
+    assert_eq!(state(killed.path(), 0, &[]), (1, vec![blob()]));
+}
+
+// Mutation: a failed store is closed by the thread that drops it.
+#[test]
+fn dropping_a_store_ends_after_a_large_batch_has_failed() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = open(dir.path(), 0).unwrap();
+    apply(&mut store, 1, &[put(1, 1)]);
+    store.shed(at(1).log_id).drop_trees();
+
+    fs::remove_dir(dir.path().join("blobs")).unwrap();
+    apply(&mut store, 2, &[blob()]);
+    assert!(store.is_given_up);
+
+    let (report, dropped) = mpsc::channel();
+    thread::spawn(move || {
+        drop(store);
+        report.send(()).unwrap();
+    });
+    dropped.recv_timeout(Duration::from_secs(60)).unwrap();
 }
