@@ -262,7 +262,8 @@ impl ForwardToCore {
     /// which the flow is listed, logged and reported.
     ///
     /// Content rules say which messages a device may send, for example which HL7 types. In audit
-    /// mode (`route.audit` is set) violations are only reported; otherwise they are blocked.
+    /// mode violations are only reported; otherwise they are blocked. `route.audit` is set only in
+    /// audit mode, to a digest of the rules, so that each report says which rules were on trial.
     ///
     /// # Errors
     /// [`RejectReason::Denied`] if rules are enforced but the stream cannot be parsed at all.
@@ -277,6 +278,8 @@ impl ForwardToCore {
             device: self.route.device.clone(),
             protocol: open.protocol,
             service: open.service.clone(),
+            // Incarnations tell apart devices or gateways that had the same id one after the other.
+            // Only the archive needs them, so the core gateway determines them.
             incarnations: None,
         };
 
@@ -285,7 +288,8 @@ impl ForwardToCore {
             let filter = FilteredReader::new(info.clone(), Arc::clone(rules), memory);
 
             // There is no filter for a stream that stays encrypted, because the device's TLS is too
-            // old for this gateway to terminate.
+            // old for this gateway to terminate. `info.protocol` then names a protocol for which
+            // `FilteredReader` has no parser.
             match (filter, self.route.audit) {
                 (Some(filter), audit) => connection.local.filter_with(filter.audited_as(audit)),
                 // Audit mode blocks nothing, and reports what enforcement would have refused.

@@ -333,6 +333,8 @@ impl Flow<'_> {
     fn poll(&mut self, context: &mut Context<'_>) -> Result<CopyState, FlowEnd> {
         let inbound = match self.poll_inbound(context, ReadMode::WhenReady) {
             Err(FlowEnd::LocalLost(error)) => {
+                // The kernel reports a reset only once. It is remembered, so that the reads below
+                // do not mistake the end of the stream for an orderly close.
                 self.note_reset(&error);
 
                 // Bytes that the local peer sent before its reset are still forwarded. A failure of
@@ -349,6 +351,9 @@ impl Flow<'_> {
 
         // The outbound direction comes last, because it also sends the frames queued above.
         let outbound = match self.poll_outbound(context, ReadMode::WhenReady) {
+            // A write can fail while received frames are still unread. `tunnel_lost` delivers them,
+            // and may find the real cause there, such as the other gateway's ABORT. A read fails
+            // only after those frames, so the inbound direction needs no such step.
             Err(FlowEnd::TunnelLost(lost)) => return Err(self.tunnel_lost(context, lost)),
             other => other?,
         };

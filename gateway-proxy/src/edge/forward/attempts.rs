@@ -89,7 +89,8 @@ impl ForwardToCore {
         open: &mut Open,
         guard: &FlowGuard,
     ) -> AttemptOutcome {
-        // Boxed, and the result too: the flow's task would reserve memory for them to its end.
+        // The future is boxed here, and `wait_for_tunnel` boxes the tunnel that it returns.
+        // Otherwise the flow's task would reserve memory for both until the flow ends.
         let tunnel = core.pool.check_out(core.timeout);
         let mut dialled = Box::pin(wait_for_tunnel(&connection.local, guard, tunnel)).await;
 
@@ -117,6 +118,7 @@ impl ForwardToCore {
 
                     // `Congested` is this gateway's own limit on new tunnels. It must not pass for
                     // an outage of the core, unless the core is known to be unreachable anyway.
+                    // Ranks are ordered best first, and the last, `Away`, means unreachable.
                     let is_only_congested = matches!(error, DialError::Congested)
                         && core.pool.connector().rank() < HealthRank::Away;
                     return if is_only_congested {
@@ -134,6 +136,7 @@ impl ForwardToCore {
             match retry {
                 // An idle tunnel can die unnoticed while the core is healthy. The new key keeps the
                 // core from confusing this offer with the first, which it may have received.
+                // Only a reused tunnel leads to `Fresh`, so the loop runs at most twice.
                 RetryDecision::Fresh => {
                     open.key = ResumeKey::random();
                     let fresh = core.pool.connector().dial(core.timeout);

@@ -312,7 +312,7 @@ fn decide_each(advisory: &Advisory, outcomes: &[(&Entry, Outcome<'_>)]) -> Vec<O
         let (_, outcome) = &outcomes[position];
 
         // If one entry says "not affected" and another "affected" (`Covered`), a person must
-        // decide.
+        // decide. `Covered` is the greatest strength, so it has always displaced `Cleared` above.
         let is_contradicted = is_cleared && outcome.strength == Strength::Covered;
         let verdict = if is_contradicted {
             Verdict::Ask

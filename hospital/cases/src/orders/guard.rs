@@ -166,6 +166,8 @@ fn replaced<'a>(
 
     // The caller's order is recognized by its level. If an earlier new order has that level too,
     // the last one may be somebody's later decision, which must stay.
+    // `previous` is exempt: of two orders of the same level, either may be the caller's, and the
+    // first is given again.
     let may_be_own = |order: &Containment| is_after_seen(order) && order.level == own;
     let is_last_own = last.level == own && !earlier.iter().any(may_be_own);
 

@@ -150,6 +150,7 @@ impl RetentionWorker {
 
             // Entering and signing need no complete catalog. But the ledger is not opened here: if
             // that fails, it would fail again for each segment of many years.
+            // The deletion log holds the ledger, so both are open or neither is.
             let is_ledger_open = self.deletion_log.is_some();
             if is_ledger_open {
                 self.enter_next()?;
@@ -158,10 +159,16 @@ impl RetentionWorker {
             return Ok(true);
         }
 
+        // All closed segments are in the catalog now. An open one that a large transfer is filling
+        // is read ahead, so that little is left to index when it closes.
         let has_more_to_index = self.indexer.follow(self.segments.dir());
 
         // A segment is entered as closed before it is entered as deleted. But only a deletion frees
         // space on a full disk: it does not wait for an entry that fails.
+        //
+        // `enter_next` opens the ledger if necessary, and returns `true` if more entries are ready.
+        // `expire_or_wait` does not block: while a command or the upload job has locked the legal
+        // holds, it leaves the deletion to a later step, and fails only if that lasts too long.
         let entered = self.enter_next();
         let expired = match entered {
             Ok(true) => Ok(true),
