@@ -6,6 +6,8 @@ import json
 import unittest
 from typing import Any
 
+from ward_dangers import dangers
+from ward_enrolment import enrolment_problems
 from ward_plan import Table, plan
 from ward_site import site
 
@@ -31,7 +33,7 @@ EMPTY: Table = {
 NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER}
 CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
 OPTIONS: Table = {
-    **dict.fromkeys(("archive_dir", "floating", "is_confirmed")),
+    **dict.fromkeys(("archive_dir", "floating")),
     "version": "1",
     "keep_days": 30,
     "backup_share": "mounted",
@@ -52,8 +54,17 @@ def site_of(surveys: Table, may_create: bool = False) -> Table:
     return site(hosts, GROUPS, list(surveys), may_create)
 
 
+def plan_in(whole: Table, name: str, found: Table, **options: Any) -> Table:
+    """The plan with all problems of the host, as tasks/prepare.yml gathers them."""
+    options = {**OPTIONS, "name": name, **options}
+    result = plan(found, options, whole)
+
+    refusals = enrolment_problems(result, found, options, whole) + dangers(result, found)
+    return {**result, "problems": result["problems"] + refusals}
+
+
 def plan_of(name: str, found: Table, **options: Any) -> Table:
-    return plan(found, {**OPTIONS, "name": name, **options}, site_of({"kms-1": NODE, name: found}))
+    return plan_in(site_of({"kms-1": NODE, name: found}), name, found, **options)
 
 
 class Plans(unittest.TestCase):
@@ -69,7 +80,6 @@ class Plans(unittest.TestCase):
         changes: list[Table] = [{"keep_days": 29}, {"ports": [105]}, {"archive_dir": "/new"}]
         for change in changes:
             self.assert_stops(plan_of("core-1", CORE, **change), "ward_confirm")
-            self.assertFalse(plan_of("core-1", CORE, is_confirmed=True, **change)["problems"])
 
         self.assertFalse(plan_of("core-1", CORE, keep_days="forever", ports=[104, 105])["problems"])
 

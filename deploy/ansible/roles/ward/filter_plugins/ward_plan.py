@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ipaddress
 import json
-import math
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -26,8 +25,6 @@ EXPORTER_PROGRAMS = {"prometheus-node-exporter": "prometheus-node-exporter"}
 SHARE_PROGRAMS = {"nfs": {"mount.nfs": "nfs-common"}, "cifs": {"mount.cifs": "cifs-utils"}}
 
 FOLDER_KEYS = ("data_dir", "state_dir", "archive.dir", "backup.folder")
-# Without these, messages are lost or devices are cut off.
-GUARDED_KEYS = (*FOLDER_KEYS, "archive.mode", "inline.device_port", "seal.file.path")
 
 
 class Plan:
@@ -107,14 +104,6 @@ class Plan:
 
     def _add_node(self) -> None:
         address = self.host["address"]
-        members = (self.site["cluster"] or {}).get("nodes", {})
-        for member, number in members.items():
-            if self._is_new("node") and member.startswith(f"{address}:"):
-                self.problems.append(
-                    f"This host was node-{number}, and {STATE}/node has no identity. Mount its "
-                    f"disk. If that is lost, run `ward node remove {number}`, then the playbook."
-                )
-
         managed: dict[str, Any] = {}
         if "store" not in merge(self._present("node"), self.options["node"]).get("backup", {}):
             managed["backup"] = {"folder": f"{self.options['backup_mount']}/kms"}
@@ -249,7 +238,6 @@ class Plan:
 
     def _gateway_problems(self, role: str, settings: Table) -> Iterator[str]:
         identity = self.host["id"]
-        name = self.options["name"]
         if (settings["id"], settings["role"]) != (identity, role):
             yield f"This is the {settings['role']} {settings['id']}: correct its group or ward_id."
             if self._is_new("gateway"):
@@ -260,13 +248,6 @@ class Plan:
         if len(settings.get("bounds", {})) < 2:
             yield "Set ward_server_networks and ward_ports: without them no route is applied."
 
-        is_known = identity in (self.site["cluster"] or {}).get("gateways", [])
-        if is_known and name not in self.options["replace"]:
-            yield (
-                f"The cluster knows {identity}, but this host lacks its identity. Mount its disk. "
-                f"To replace it, read docs/operate/playbook.md, and add -e ward_replace={name}."
-            )
-
     def _add_settings(self, service: str, initial: Table, managed: Table) -> Table:
         present = self._present(service)
         settings = merge(merge(present or initial, managed), self.options[service])
@@ -274,7 +255,9 @@ class Plan:
         after = dict(_flatten(settings))
 
         for key in sorted({*before, *after}) if not self._is_new(service) else []:
-            self._add_change(service, key, before.get(key), after.get(key))
+            if before.get(key) != after.get(key):
+                values = f"{json.dumps(before.get(key))} -> {json.dumps(after.get(key))}"
+                self.changes.append(f"{service}.toml, {key}: {values}")
 
         folders = [after[key] for key in FOLDER_KEYS if key in after]
         self.services[service] = {
@@ -283,18 +266,6 @@ class Plan:
             "folders": [it for it in folders if not f"{it}/".startswith(f"{STATE}/{service}/")],
         }
         return settings
-
-    def _add_change(self, service: str, key: str, before: Any, after: Any) -> None:
-        if before == after:
-            return
-
-        change = f"{service}.toml, {key}: {json.dumps(before)} -> {json.dumps(after)}"
-        self.changes.append(change)
-        if _is_dangerous(key, before, after) and not self.options["is_confirmed"]:
-            self.problems.append(
-                f"{change} can lose data or cut devices off. "
-                "Correct the inventory, or add -e ward_confirm=true."
-            )
 
     def _bounds(self, key: str, networks: list[str]) -> Table:
         ports = [str(port) for port in self.options["ports"]]
@@ -366,14 +337,6 @@ def _flatten(table: Table, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield from _flatten(value, f"{prefix}{key}.")
         else:
             yield prefix + key, value
-
-
-def _is_dangerous(key: str, before: Any, after: Any) -> bool:
-    if key == "archive.keep_days":
-        return bool((after or math.inf) < (before or math.inf))
-    if isinstance(before, list):
-        return any(item not in (after or []) for item in before)
-    return key in GUARDED_KEYS and before is not None
 
 
 class FilterModule:

@@ -28,6 +28,8 @@
   vars:
     ward_problems: >-
       {{ ward_plan.problems
+         + ward_plan | ward_enrolment_problems(ward_found, ward_options, ward_site)
+         + ([] if ward_confirm | bool else ward_plan | ward_dangers(ward_found))
          + (ward_site.problems if inventory_hostname == ansible_play_hosts[0] else []) }}
   when: ward_problems | length > 0
 

@@ -10,7 +10,7 @@ ward_seal_file: /etc/ward/seal/root
 ward_is_scraped: "{{ ward_site.hosts[inventory_hostname].metrics is truthy }}"
 ward_writes_backups: "{{ 'nodes' in group_names or 'collector' in group_names }}"
 
-# What filter_plugins/ward_plan.py needs of the inventory.
+# What the filters need of the inventory.
 ward_options:
   name: "{{ inventory_hostname }}"
   version: "{{ ward_version }}"
@@ -28,4 +28,3 @@ ward_options:
   gateway: "{{ ward_gateway_settings }}"
   collector: "{{ ward_collector_settings }}"
   replace: "{{ ward_replace.split(',') }}"
-  is_confirmed: "{{ ward_confirm | bool }}"

@@ -1,0 +1,54 @@
+"""Finds what forbids enrolling a host: one that looks empty may only lack its disk."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+Table = Mapping[str, Any]
+
+
+def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -> list[str]:
+    """Takes the result of `ward_plan`, and its arguments."""
+    new = [service for service in plan["services"] if service not in found["enrolled"]]
+    name = options["name"]
+    may_replace = name in options["replace"]
+
+    problems: list[str] = []
+    if "node" in new and site["cluster"]:
+        problems += _node_problems(name, site)
+    if "gateway" in new and site["cluster"] and not may_replace:
+        problems += _gateway_problems(name, site)
+    return problems
+
+
+def _node_problems(name: str, site: Table) -> Iterator[str]:
+    address = site["hosts"][name]["address"]
+
+    for member, number in site["cluster"]["nodes"].items():
+        if member.startswith(f"{address}:"):
+            yield (
+                f"This host was node-{number}, and /var/lib/ward/node has no identity. Mount its "
+                f"disk. If that is lost, run `ward node remove {number}`, then the playbook."
+            )
+
+
+def _gateway_problems(name: str, site: Table) -> Iterator[str]:
+    identity = site["hosts"][name]["id"]
+
+    if identity in site["cluster"]["gateways"]:
+        yield f"The cluster knows {identity}, but this host lacks its identity. {_advice(name)}"
+
+
+def _advice(name: str) -> str:
+    return (
+        "Mount its disk. To replace it, read docs/operate/playbook.md, "
+        f"and add -e ward_replace={name}."
+    )
+
+
+class FilterModule:
+    """Ansible finds filters by this name."""
+
+    def filters(self) -> Table:
+        return {"ward_enrolment_problems": enrolment_problems}
