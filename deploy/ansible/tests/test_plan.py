@@ -22,7 +22,7 @@ bounds = {connect = ["10.30.0.7"], ports = ["104"]}
 """
 
 EMPTY: Table = {
-    **dict.fromkeys(("cluster", "is_held", "has_operator")),
+    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running")),
     "format": "deb",
     "version": "1",
     "settings": {},
@@ -30,7 +30,7 @@ EMPTY: Table = {
     "unpackaged": [],
     "programs": [],
 }
-NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER}
+NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER, "is_node_running": True}
 CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
 OPTIONS: Table = {
     **dict.fromkeys(("archive_dir", "floating")),
@@ -109,3 +109,7 @@ class Plans(unittest.TestCase):
 
     def test_no_task_goes_to_a_node_that_is_left_out(self) -> None:
         self.assertEqual(site_of({"kms-2": NODE})["operator_host"], "kms-2")
+
+    def test_a_running_node_is_asked_for_the_backup(self) -> None:
+        stopped = {**NODE, "is_node_running": False}
+        self.assertEqual(site_of({"kms-1": stopped, "kms-2": NODE})["member"], "kms-2")

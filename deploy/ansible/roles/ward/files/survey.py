@@ -41,6 +41,7 @@ def main(share: str) -> None:
         "settings": settings,
         "enrolled": enrolled,
         "has_operator": (STATE / "node/operator").is_dir(),
+        "is_node_running": succeeds("systemctl", "is-active", "ward-node"),
         "cluster": cluster() if "node" in enrolled else None,
         "unpackaged": [str(path) for path in unpackaged if path.is_file()],
         "programs": [name for name in PROGRAMS + EXPORTERS if shutil.which(name)],

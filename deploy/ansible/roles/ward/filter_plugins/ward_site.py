@@ -30,7 +30,9 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
     nodes = [name for name in groups.get("nodes", []) if name in surveys]
     members = [name for name in nodes if "node" in surveys[name]["enrolled"]]
     answering = [name for name in members if surveys[name]["cluster"]]
-    member = next(iter(answering + members + nodes), None)
+    # The host of a stopped node gets its answer from the others, but serves no metrics.
+    running = [name for name in answering if surveys[name]["is_node_running"]]
+    member = next(iter(running + answering + members + nodes), None)
     with_operator = [name for name in members if surveys[name]["has_operator"]]
 
     problems = [
