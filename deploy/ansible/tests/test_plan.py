@@ -31,6 +31,7 @@ EMPTY: Table = {
     "programs": [],
 }
 NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER, "is_node_running": True}
+SILENT_NODE: Table = {**EMPTY, "enrolled": ["node"]}
 CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
 OPTIONS: Table = {
     **dict.fromkeys(("archive_dir", "floating")),
@@ -113,3 +114,21 @@ class Plans(unittest.TestCase):
     def test_a_running_node_is_asked_for_the_backup(self) -> None:
         stopped = {**NODE, "is_node_running": False}
         self.assertEqual(site_of({"kms-1": stopped, "kms-2": NODE})["member"], "kms-2")
+
+    def test_nothing_is_enrolled_while_no_node_answers(self) -> None:
+        surveys = {"kms-1": SILENT_NODE, "kms-2": EMPTY, "core-1": EMPTY}
+        for name in ("kms-2", "core-1"):
+            self.assert_stops(plan_in(site_of(surveys), name, EMPTY), "Start the nodes first")
+
+        used = site_of({**surveys, "kms-2": SILENT_NODE}, may_create=True)
+        self.assert_stops(plan_in(used, "core-1", EMPTY), "Start the nodes first")
+
+    def test_enrolled_hosts_are_started_while_no_node_answers(self) -> None:
+        surveys = {"kms-1": SILENT_NODE, "kms-2": SILENT_NODE, "core-1": CORE}
+        for name, found in surveys.items():
+            self.assertFalse(plan_in(site_of(surveys), name, found)["problems"])
+
+    def test_an_interrupted_first_installation_continues(self) -> None:
+        surveys = {"kms-1": SILENT_NODE, "kms-2": EMPTY, "core-1": EMPTY}
+        for name, found in surveys.items():
+            self.assertFalse(plan_in(site_of(surveys, may_create=True), name, found)["problems"])

@@ -14,6 +14,14 @@ def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -
     name = options["name"]
     may_replace = name in options["replace"]
 
+    if new and site["is_cluster_unknown"]:
+        problem = (
+            f"This host has no identity as {', '.join(new)}, and no node answers whether it had "
+            "one. Start the nodes first, with `systemctl start ward-node`. "
+            "To continue a first installation, add -e ward_new_cluster=true."
+        )
+        return [problem]
+
     problems: list[str] = []
     if "node" in new and site["cluster"]:
         problems += _node_problems(name, site)

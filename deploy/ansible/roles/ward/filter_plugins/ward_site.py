@@ -47,11 +47,16 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
     elif not members:
         problems += _problems_of_new_cluster(surveys, skipped, may_create)
 
+    # An installation may be interrupted between `ward init` and the first start of that node.
+    identities = [service for survey in surveys.values() for service in survey["enrolled"]]
+    is_first_installation = may_create and not skipped and identities == ["node"]
+
     return {
         "hosts": hosts,
         "skipped": skipped,
         "problems": problems,
         "is_new": not members,
+        "is_cluster_unknown": bool(members) and not answering and not is_first_installation,
         "member": member,
         "node_versions": [surveys[name]["version"] for name in members],
         "operator_host": next(iter(with_operator), member),
