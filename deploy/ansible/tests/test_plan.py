@@ -11,18 +11,20 @@ from ward_enrolment import enrolment_problems
 from ward_plan import Table, plan
 from ward_site import site
 
-GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"]}
-ADDRESSES = {"kms-1": "10.20.0.1", "kms-2": "10.20.0.2", "core-1": "10.20.0.5"}
+GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"], "collector": ["store"]}
+ADDRESSES = {"kms-1": "10.20.0.1", "kms-2": "10.20.0.2", "core-1": "10.20.0.5", "store": "10.20.0.6"}
 CLUSTER = {"id": "a", "nodes": {"10.20.0.2:7100": 2}, "gateways": ["core-1"]}
 CORE_SETTINGS = """
 id = "core-1"
 role = "core"
 archive = {keep_days = 30, dir = "/srv/archive"}
+collector = {address = "10.20.0.6:7300"}
 bounds = {connect = ["10.30.0.7"], ports = ["104"]}
 """
 
 EMPTY: Table = {
     **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running")),
+    "has_collector_backups": False,
     "format": "deb",
     "version": "1",
     "settings": {},
@@ -43,6 +45,7 @@ OPTIONS: Table = {
     "ports": [104],
     "node": {},
     "gateway": {},
+    "collector": {},
     "replace": [],
 }
 
@@ -116,7 +119,7 @@ class Plans(unittest.TestCase):
         self.assertEqual(site_of({"kms-1": stopped, "kms-2": NODE})["member"], "kms-2")
 
     def test_nothing_is_enrolled_while_no_node_answers(self) -> None:
-        surveys = {"kms-1": SILENT_NODE, "kms-2": EMPTY, "core-1": EMPTY}
+        surveys = {**dict.fromkeys(ADDRESSES, EMPTY), "kms-1": SILENT_NODE}
         for name in ("kms-2", "core-1"):
             self.assert_stops(plan_in(site_of(surveys), name, EMPTY), "Start the nodes first")
 
@@ -129,6 +132,13 @@ class Plans(unittest.TestCase):
             self.assertFalse(plan_in(site_of(surveys), name, found)["problems"])
 
     def test_an_interrupted_first_installation_continues(self) -> None:
-        surveys = {"kms-1": SILENT_NODE, "kms-2": EMPTY, "core-1": EMPTY}
+        surveys = {**dict.fromkeys(ADDRESSES, EMPTY), "kms-1": SILENT_NODE}
         for name, found in surveys.items():
             self.assertFalse(plan_in(site_of(surveys, may_create=True), name, found)["problems"])
+
+    def test_an_empty_collector_with_backups_stops_the_run(self) -> None:
+        self.assertFalse(plan_of("store", EMPTY)["problems"])
+
+        whole = site_of({"kms-1": {**NODE, "has_collector_backups": True}, "store": EMPTY})
+        self.assert_stops(plan_in(whole, "store", EMPTY), "ward_replace=store")
+        self.assertFalse(plan_in(whole, "store", EMPTY, replace=["store"])["problems"])

@@ -48,6 +48,7 @@ def main(share: str) -> None:
         "interfaces": interfaces(),
         "is_box_in_use": is_box_in_use(),
         "has_share": has_share(share),
+        "has_collector_backups": has_collector_backups(share),
         "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
         "has_backup_failed": succeeds("systemctl", "is-failed", "ward-collector-backup.service"),
     }
@@ -107,6 +108,11 @@ def has_share(share: str) -> bool:
     folders = [os.path.join(share, name) for name in ("kms", "collector", "upgrades")]
     is_mounted = succeeds("mountpoint", share)
     return is_mounted and all(succeeds(*AS_WARD, "test", "-w", folder) for folder in folders)
+
+
+def has_collector_backups(share: str) -> bool:
+    names = output(*AS_WARD, "ls", os.path.join(share, "collector")).splitlines()
+    return any(name.endswith(".db") for name in names)
 
 
 def succeeds(*command: str) -> bool:

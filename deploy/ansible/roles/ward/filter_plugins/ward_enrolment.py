@@ -27,6 +27,13 @@ def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -
         problems += _node_problems(name, site)
     if "gateway" in new and site["cluster"] and not may_replace:
         problems += _gateway_problems(name, site)
+
+    # The daily backups of an empty collector would displace the good ones.
+    if "collector" in new and site["has_collector_backups"] and not may_replace:
+        problems.append(
+            "The share has backups of a collector, but this host lacks its identity. "
+            f"{_advice(name)}"
+        )
     return problems
 
 

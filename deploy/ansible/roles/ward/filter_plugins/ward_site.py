@@ -61,6 +61,8 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         "node_versions": [surveys[name]["version"] for name in members],
         "operator_host": next(iter(with_operator), member),
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
+        # A new host has not mounted the share yet, but the nodes have.
+        "has_collector_backups": any(it["has_collector_backups"] for it in surveys.values()),
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
     }
 
