@@ -23,7 +23,7 @@ bounds = {connect = ["10.30.0.7"], ports = ["104"]}
 """
 
 EMPTY: Table = {
-    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running")),
+    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running", "mounted_share")),
     "has_collector_backups": False,
     "format": "deb",
     "version": "1",
@@ -142,3 +142,16 @@ class Plans(unittest.TestCase):
         whole = site_of({"kms-1": {**NODE, "has_collector_backups": True}, "store": EMPTY})
         self.assert_stops(plan_in(whole, "store", EMPTY), "ward_replace=store")
         self.assertFalse(plan_in(whole, "store", EMPTY, replace=["store"])["problems"])
+
+    def test_a_mounted_share_must_be_that_of_the_inventory(self) -> None:
+        share = {"source": "//nas/ward", "type": "cifs", "options": "uid=921,password=secret"}
+        line = {"source": "//nas/ward", "type": "cifs", "options": "nofail,uid=921"}
+
+        for same in (line, None):
+            found = {**NODE, "mounted_share": same}
+            self.assertFalse(plan_of("kms-1", found, backup_share=share)["problems"])
+
+        for other in ({**line, "source": "//old/ward"}, {**line, "options": "nofail"}, {}):
+            found = {**NODE, "mounted_share": other}
+            self.assert_stops(plan_of("kms-1", found, backup_share=share), "/etc/fstab")
+            self.assertFalse(plan_of("kms-1", found, backup_share="mounted")["problems"])

@@ -1,10 +1,11 @@
-"""Prints as JSON what a host has of Ward. It changes nothing, and reads no secret."""
+"""Prints as JSON what a host has of Ward. It changes nothing, and prints no secret."""
 
 from __future__ import annotations
 
 import json
 import os
 import platform
+import re
 import shutil
 import socket
 import subprocess
@@ -14,6 +15,7 @@ from typing import Any
 
 STATE = Path("/var/lib/ward")
 UNITS = Path("/etc/systemd/system")
+FSTAB = Path("/etc/fstab")
 AS_WARD = ["runuser", "-u", "ward", "--"]
 # An enrolment writes these last.
 IDENTITIES = {
@@ -48,6 +50,7 @@ def main(share: str) -> None:
         "interfaces": interfaces(),
         "is_box_in_use": is_box_in_use(),
         "has_share": has_share(share),
+        "mounted_share": mounted_share(share),
         "has_collector_backups": has_collector_backups(share),
         "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
         "has_backup_failed": succeeds("systemctl", "is-failed", "ward-collector-backup.service"),
@@ -108,6 +111,20 @@ def has_share(share: str) -> bool:
     folders = [os.path.join(share, name) for name in ("kms", "collector", "upgrades")]
     is_mounted = succeeds("mountpoint", share)
     return is_mounted and all(succeeds(*AS_WARD, "test", "-w", folder) for folder in folders)
+
+
+def mounted_share(share: str) -> dict[str, str] | None:
+    """Its line of /etc/fstab, which is empty if there is none. `None` unless it is mounted."""
+    if not succeeds("mountpoint", share):
+        return None
+
+    lines = FSTAB.read_text().splitlines() if FSTAB.exists() else []
+    for fields in map(str.split, lines):
+        if len(fields) >= 4 and fields[1] == share and not fields[0].startswith("#"):
+            # Ansible can print the survey. A password may contain commas, so all after it goes.
+            options = re.sub(r"(^|,)pass.*", "", fields[3])
+            return {"source": fields[0], "type": fields[2], "options": options}
+    return {}
 
 
 def has_collector_backups(share: str) -> bool:

@@ -71,12 +71,29 @@ class Plan:
             except tomllib.TOMLDecodeError as error:
                 yield f"Correct {STATE}/{service}/{service}.toml: {error}."
 
+        if self.groups & {"nodes", "collector"} and self._has_other_share():
+            yield (
+                f"{options['backup_mount']} is mounted, and /etc/fstab does not have it as "
+                "ward_backup_share says. Correct the inventory, or write `mounted` there. To "
+                "change the share, unmount it as docs/operate/playbook.md describes."
+            )
+
         if "boxes" in self.groups and self._is_new("gateway") and not options["device_port"]:
             yield "Set ward_device_port to the port of the device's cable, such as eth1."
         if "console" in self.groups and self._is_new("console") and not options["console_options"]:
             yield "Set ward_console_options: see docs/operate/playbook.md."
         if options["floating"] and self._is_new("gateway") and not options["group"]:
             yield "Give the edges of one floating address the same ward_group."
+
+    def _has_other_share(self) -> bool:
+        """A share that is not mounted gets the inventory's line from tasks/share.yml."""
+        wanted = self.options["backup_share"]
+        mounted = self.found["mounted_share"]
+        if wanted == "mounted" or mounted is None:
+            return False
+
+        has_other_source = any(wanted[field] != mounted.get(field) for field in ("source", "type"))
+        return has_other_source or _mount_options(wanted) != _mount_options(mounted)
 
     def _add_packages(self) -> None:
         if self.found["version"] != self.options["version"]:
@@ -337,6 +354,12 @@ def _flatten(table: Table, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield from _flatten(value, f"{prefix}{key}.")
         else:
             yield prefix + key, value
+
+
+def _mount_options(share: Table) -> set[str]:
+    # The survey ends them before a password, and the playbook adds `nofail`.
+    options = re.sub(r"(^|,)pass.*", "", share.get("options", ""))
+    return set(options.split(",")) - {"", "defaults", "nofail"}
 
 
 class FilterModule:

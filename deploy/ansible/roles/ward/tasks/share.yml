@@ -7,6 +7,8 @@
     line: >-
       {{ ward_backup_share.source }} {{ ward_backup_mount }} {{ ward_backup_share.type }}
       {{ ward_backup_share.options | default('defaults') }},nofail 0 0
+  # The options may have a password.
+  no_log: true
   when: ward_backup_share is mapping
 
 - name: Mount the share, and create its folders
