@@ -13,7 +13,7 @@ from ward_site import site
 
 GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"], "collector": ["store"]}
 ADDRESSES = {"kms-1": "10.20.0.1", "kms-2": "10.20.0.2", "core-1": "10.20.0.5", "store": "10.20.0.6"}
-CLUSTER = {"id": "a", "nodes": {"10.20.0.2:7100": 2}, "gateways": ["core-1"]}
+CLUSTER = {"id": "a", "nodes": {"10.20.0.2:7100": 2}, "unreachable": [], "gateways": ["core-1"]}
 CORE_SETTINGS = """
 id = "core-1"
 role = "core"
@@ -155,3 +155,18 @@ class Plans(unittest.TestCase):
             found = {**NODE, "mounted_share": other}
             self.assert_stops(plan_of("kms-1", found, backup_share=share), "/etc/fstab")
             self.assertFalse(plan_of("kms-1", found, backup_share="mounted")["problems"])
+
+    def test_no_node_is_added_while_a_member_has_no_host(self) -> None:
+        member = "kms.hospital.example:7100"
+        cluster = {**CLUSTER, "nodes": {member: 2}, "unreachable": [member]}
+
+        def plan_beside(node: Table) -> Table:
+            return plan_in(site_of({"kms-1": node, "kms-2": EMPTY}), "kms-2", EMPTY)
+
+        self.assert_stops(plan_beside({**NODE, "cluster": cluster}), "ward node remove 2")
+
+        answering = {**NODE, "cluster": {**cluster, "unreachable": []}}
+        self.assertFalse(plan_beside(answering)["problems"])
+
+        stopped = {**NODE, "cluster": cluster, "settings": {"node": f'advertise.api = "{member}"'}}
+        self.assertFalse(plan_beside(stopped)["problems"])

@@ -97,6 +97,7 @@ def cluster() -> dict[str, Any] | None:
     return {
         "id": status["cluster_id"],
         "nodes": {node["address"]: node["id"] for node in status["nodes"]},
+        "unreachable": [it["address"] for it in status["nodes"] if it["role"] == "unreachable"],
         "gateways": [gateway["id"] for gateway in status["gateways"]],
     }
 

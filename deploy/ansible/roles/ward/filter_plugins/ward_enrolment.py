@@ -38,13 +38,24 @@ def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -
 
 
 def _node_problems(name: str, site: Table) -> Iterator[str]:
-    address = site["hosts"][name]["address"]
+    cluster = site["cluster"]
 
-    for member, number in site["cluster"]["nodes"].items():
-        if member.startswith(f"{address}:"):
+    for member, number in cluster["nodes"].items():
+        address = member.rpartition(":")[0]
+        advice = f"If that is lost, run `ward node remove {number}`, then the playbook."
+
+        # A member that was enrolled by its host name may be this host too.
+        is_missing = member in cluster["unreachable"] and address not in site["node_addresses"]
+
+        if address == site["hosts"][name]["address"]:
             yield (
-                f"This host was node-{number}, and /var/lib/ward/node has no identity. Mount its "
-                f"disk. If that is lost, run `ward node remove {number}`, then the playbook."
+                f"This host was node-{number}, and /var/lib/ward/node has no identity. "
+                f"Mount its disk. {advice}"
+            )
+        elif is_missing:
+            yield (
+                f"node-{number} at {address} does not answer, and no host of this run has its "
+                f"identity. Start it, or if it was this host, mount its disk. {advice}"
             )
 
 

@@ -63,6 +63,7 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
         # A new host has not mounted the share yet, but the nodes have.
         "has_collector_backups": any(it["has_collector_backups"] for it in surveys.values()),
+        "node_addresses": _node_addresses(hosts, surveys),
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
     }
 
@@ -80,13 +81,34 @@ def _problems_of_new_cluster(surveys: Table, skipped: list[str], may_create: boo
     return []
 
 
+def _node_addresses(hosts: Table, surveys: Table) -> list[str]:
+    """The addresses and host names, without ports, of the nodes that are not known to be empty."""
+    addresses = []
+
+    for name, host in hosts.items():
+        is_empty = name in surveys and "node" not in surveys[name]["enrolled"]
+        if "nodes" not in host["groups"] or is_empty:
+            continue
+
+        addresses.append(host["address"])
+        settings = _node_settings(surveys[name]) if name in surveys else {}
+        for table in ("listen", "advertise"):
+            if api := settings.get(table, {}).get("api"):
+                addresses.append(api.rpartition(":")[0])
+
+    return addresses
+
+
 def _seal_file(survey: Table) -> str:
+    return str(_node_settings(survey).get("seal", {}).get("file", {}).get("path", ""))
+
+
+def _node_settings(survey: Table) -> Table:
     try:
-        settings = tomllib.loads(survey["settings"].get("node", ""))
+        return tomllib.loads(survey["settings"].get("node", ""))
     except tomllib.TOMLDecodeError:
         # That host's plan names the mistake, and stops the run.
-        return ""
-    return str(settings.get("seal", {}).get("file", {}).get("path", ""))
+        return {}
 
 
 def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
