@@ -15,12 +15,23 @@ Table = Mapping[str, Any]
 GUARDED_KEYS = (
     "archive.dir",
     "archive.mode",
+    "archive.store.url",
     "backup.folder",
+    "backup.store.url",
     "data_dir",
+    "identity_dir",
     "inline.device_port",
     "seal.file.path",
     "state_dir",
 )
+# A lower value deletes data. These are the defaults.
+LIMITS = {
+    "archive.keep_days": math.inf,
+    "backup.audit_retention_days": 2555,
+    "backup.retention_days": 30,
+    "store_max_mib": 2048,
+}
+COLLECTOR_DEFAULTS = dict.fromkeys(("data_dir", "identity_dir"), "/var/lib/ward/collector")
 
 
 def dangers(plan: Table, found: Table) -> list[str]:
@@ -32,15 +43,54 @@ def dangers(plan: Table, found: Table) -> list[str]:
         if not text or service not in found["enrolled"]:
             continue
 
-        for key, before, after in _changes(tomllib.loads(former), tomllib.loads(text)):
-            if _is_dangerous(key, before, after):
-                problems.append(
-                    f"{service}.toml, {key}: {json.dumps(before)} -> {json.dumps(after)} "
-                    "can lose data or cut devices off. "
-                    "Correct the inventory, or add -e ward_confirm=true."
-                )
+        defaults = COLLECTOR_DEFAULTS if service == "collector" else {}
+        before = {**defaults, **tomllib.loads(former)}
+        after = {**defaults, **tomllib.loads(text)}
+
+        for find_risks in (_losses, _device_losses, _plain_text):
+            problems += [
+                f"{service}.toml, {risk}. Correct the inventory, or add -e ward_confirm=true."
+                for risk in find_risks(before, after)
+            ]
 
     return problems
+
+
+def _losses(before: Table, after: Table) -> Iterator[str]:
+    for key, former, planned in _changes(before, after):
+        if _is_dangerous(key, former, planned):
+            values = f"{json.dumps(former)} -> {json.dumps(planned)}"
+            yield f"{key}: {values} can lose data or cut devices off"
+
+
+def _device_losses(before: Table, after: Table) -> Iterator[str]:
+    """A device's first entry overrides the archive's values. `_losses` finds changed entries."""
+    archive = before.get("archive", {})
+    known = [device.get("id") for device in archive.get("device", [])]
+
+    for device in after.get("archive", {}).get("device", []):
+        name = device.get("id")
+        if name in known:
+            continue
+
+        days = device.get("keep_days")
+        if _is_dangerous("archive.keep_days", archive.get("keep_days"), days):
+            yield f"archive.device: keep_days = {days} deletes messages of {name}"
+        if device.get("payloads") is False:
+            yield f"archive.device: payloads = false archives no more messages of {name}"
+
+
+def _plain_text(before: Table, after: Table) -> Iterator[str]:
+    # Not by `_changes`, since an empty table `tls` switches TLS on too.
+    for kind in ("route_profile", "service_profile"):
+        for name, profile in before.get(kind, {}).items():
+            if "tls" in profile and "tls" not in after.get(kind, {}).get(name, {}):
+                yield f"{kind}.{name}.tls: without it, messages go in plain text"
+
+    for name, former in before.get("tls", {}).items():
+        planned = after.get("tls", {}).get(name, {})
+        if planned.get("also_plain") and not former.get("also_plain"):
+            yield f"tls.{name}.also_plain: with it, messages may go in plain text"
 
 
 def _changes(before: Table, after: Table, prefix: str = "") -> Iterator[tuple[str, Any, Any]]:
@@ -56,8 +106,10 @@ def _changes(before: Table, after: Table, prefix: str = "") -> Iterator[tuple[st
 
 
 def _is_dangerous(key: str, before: Any, after: Any) -> bool:
-    if key == "archive.keep_days":
-        return bool((after or math.inf) < (before or math.inf))
+    if key in LIMITS:
+        former, planned = (LIMITS[key] if it is None else it for it in (before, after))
+        # Ward's own check refuses a value that is no number.
+        return isinstance(planned, (int, float)) and planned < former
     if isinstance(before, list):
         return any(item not in (after or []) for item in before)
     return key in GUARDED_KEYS and before is not None
