@@ -132,9 +132,12 @@ class Service:
     def check_running(self) -> None:
         if self.unit_property("Job") or self.unit_property("ActiveState") != "active":
             raise Failure("it has not started")
+        self.check_program()
+        self.check_health()
+
+    def check_program(self) -> None:
         if self.is_program_replaced():
             raise Failure(f"it runs another program than {PROGRAM}")
-        self.check_health()
 
     def check_health(self) -> None:
         if f"pid={self.unit_property('MainPID')}," not in run("ss", "-ltnp"):
@@ -197,27 +200,45 @@ class Node(Service):
 class Gateway(Service):
     """Ends the devices' connections only where a reload or a handover cannot apply the change."""
 
+    def apply(self) -> None:
+        # The former program reads the file at a handover, and may not know the new settings.
+        if self.can_hand_over():
+            self.hand_over()
+        super().apply()
+
+    def can_hand_over(self) -> bool:
+        if self.unit_property("ActiveState") != "active" or not self.is_program_replaced():
+            return False
+
+        try:
+            self.check_settings(self.config)
+        except Failure:
+            # The new settings may correct that. A restart checks them first.
+            return False
+
+        # A core would reset its connections anyway. An edge refuses if its file has changed.
+        status = query_gateway("status")
+        return bool(status["role"] == "edge" and status["is_current"])
+
+    def hand_over(self) -> None:
+        self.wait("was not upgraded", self.check_lease)
+        run(PROGRAM, "gateway", "upgrade", "--config", GATEWAY_CONFIG)
+        self.report("handed over to the new program")
+
+        # Until systemd knows the new process, `update` would restart the unit.
+        self.wait("has not handed over", self.check_program)
+
     def update(self, changed: set[str]) -> None:
         differences = query_gateway("diff")
         needs_restart = "unit" in changed or any(it["needs_restart"] for it in differences)
-        is_replaced = self.is_program_replaced()
 
-        if needs_restart or is_replaced:
+        if needs_restart or self.is_program_replaced():
             # A core's data keys are only in its memory.
             self.wait("was not restarted", self.check_lease)
-
-        # A handover would reset a core's connections too, and not apply the new unit.
-        if needs_restart or (is_replaced and query_gateway("status")["role"] == "core"):
             self.restart()
-            return
-
-        if differences or "files" in changed:
+        elif differences or "files" in changed:
             query_gateway("reload")
             self.report("reloaded")
-        if is_replaced:
-            self.check_next_start()
-            run(PROGRAM, "gateway", "upgrade", "--config", GATEWAY_CONFIG)
-            self.report("handed over to the new program")
 
     def check_lease(self) -> None:
         if query_gateway("status")["lease_s"] == 0:
