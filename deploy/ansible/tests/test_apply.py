@@ -104,3 +104,19 @@ class Apply(unittest.TestCase):
 
         self.play(apply.Gateway, "")
         self.assertEqual(self.host.actions, ["restart"])
+
+    def test_a_restarted_node_must_reach_a_leader(self) -> None:
+        self.host.leader = None
+        with self.assertRaisesRegex(apply.Failure, "no leader"):
+            self.play(apply.Node, "changed = 1")
+
+        self.host.leader = 2
+        self.play(apply.Node, "changed = 2")
+
+    def test_a_cold_start_needs_no_leader(self) -> None:
+        self.host.leader = None
+        self.host.is_active = False
+
+        for _ in range(2):
+            self.play(apply.Node, "changed = 1")
+            self.assertEqual(self.host.actions, ["restart"])

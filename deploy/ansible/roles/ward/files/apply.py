@@ -175,10 +175,14 @@ class Service:
 class Node(Service):
     """Is restarted only while the others have a quorum without it."""
 
+    # At a cold start there is no leader until the nodes after this one run too.
+    needs_leader = False
+
     def update(self, changed: set[str]) -> None:
         if changed or self.is_program_replaced():
             self.wait("was not restarted", self.check_others)
             self.restart()
+            self.needs_leader = True
 
     def check_others(self) -> None:
         voters = [node for node in cluster_status()["nodes"] if node["voter"]]
@@ -189,7 +193,13 @@ class Node(Service):
             raise Failure(f"the cluster would lose its quorum; first repair {', '.join(unhealthy)}")
 
     def check_health(self) -> None:
-        own = [node for node in cluster_status()["nodes"] if self.is_own(node)]
+        status = cluster_status()
+
+        # Only a leader reports that a node is silent or behind.
+        if self.needs_leader and status["leader"] is None:
+            raise Failure("it reaches no leader; check port 7101 between the nodes")
+
+        own = [node for node in status["nodes"] if self.is_own(node)]
         if not any(node["healthy"] and node["voter"] for node in own):
             raise Failure(f"`ward cluster status` shows it as no healthy voter: {json.dumps(own)}")
 
