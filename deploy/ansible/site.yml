@@ -51,7 +51,7 @@
       vars: {ward_service: collector}
 
 - name: Core gateways
-  hosts: cores
+  hosts: ward_first_cores:cores
   serial: 1
   any_errors_fatal: true
   become: true
@@ -62,7 +62,7 @@
       vars: {ward_service: gateway}
 
 - name: Edge gateways
-  hosts: edges
+  hosts: ward_first_edges:edges
   serial: 1
   any_errors_fatal: true
   become: true

@@ -18,7 +18,13 @@ sys.path.append(str(Path(__file__).parents[1] / "roles/ward/files"))
 import apply
 
 OWN = "10.20.0.1:7100"
-REQUEST = {"folders": [], "files": [], "addresses": [OWN], "tolerated_faults": []}
+REQUEST = {
+    "folders": [],
+    "files": [],
+    "addresses": [OWN],
+    "tolerated_faults": [],
+    "partner_problem": "",
+}
 NEW_SETTING = "answer_ports = [5000]"
 
 
@@ -120,3 +126,17 @@ class Apply(unittest.TestCase):
         for _ in range(2):
             self.play(apply.Node, "changed = 1")
             self.assertEqual(self.host.actions, ["restart"])
+
+    def test_a_broken_partner_forbids_a_restart(self) -> None:
+        for kind in (apply.Gateway, apply.Keepalived):
+            with self.assertRaisesRegex(apply.Failure, "icu-b is off"):
+                self.play(kind, "threads = 2", partner_problem="icu-b is off")
+        self.assertEqual(self.host.actions, [])
+
+    def test_a_broken_partner_forbids_no_start_handover_or_reload(self) -> None:
+        self.host.is_active = False
+        self.play(apply.Gateway, "", partner_problem="icu-b is off")
+
+        self.host.is_replaced = True
+        self.play(apply.Gateway, NEW_SETTING, partner_problem="icu-b is off")
+        self.assertEqual(self.host.actions, ["restart", "upgrade", "reload"])

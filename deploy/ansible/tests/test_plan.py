@@ -12,8 +12,18 @@ from ward_plan import Table, plan
 from ward_site import site
 
 GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"], "collector": ["store"]}
-ADDRESSES = {"kms-1": "10.20.0.1", "kms-2": "10.20.0.2", "core-1": "10.20.0.5", "store": "10.20.0.6"}
-CLUSTER = {"id": "a", "nodes": {"10.20.0.2:7100": 2}, "unreachable": [], "gateways": ["core-1"]}
+ADDRESSES = {
+    "kms-1": "10.20.0.1",
+    "kms-2": "10.20.0.2",
+    "core-1": "10.20.0.5",
+    "store": "10.20.0.6",
+}
+CLUSTER = {
+    "id": "a",
+    "nodes": {"10.20.0.2:7100": 2},
+    "unreachable": [],
+    "gateways": [{"id": "core-1"}],
+}
 CORE_SETTINGS = """
 id = "core-1"
 role = "core"

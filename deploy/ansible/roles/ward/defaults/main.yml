@@ -36,3 +36,4 @@ ward_support_since: -24h
 ward_new_cluster: false
 ward_replace: ""
 ward_confirm: false
+ward_restart_alone: false

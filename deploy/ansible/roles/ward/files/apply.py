@@ -113,11 +113,20 @@ class Service:
     def restart(self) -> None:
         run("systemctl", "daemon-reload")
         if self.unit_property("ActiveState") == "active":
+            self.check_partners()
             self.check_next_start()
 
         # A gateway's start has no time limit, so `wait` watches it.
         run("systemctl", "restart", "--no-block", self.unit)
         self.report("restarted")
+
+    def check_partners(self) -> None:
+        """tasks/partners.yml has asked the cluster, which a gateway's host cannot."""
+        if problem := self.request["partner_problem"]:
+            raise Failure(
+                f"{self.unit} was not restarted: {problem}. "
+                "To interrupt its devices anyway, add -e ward_restart_alone=true."
+            )
 
     def check_next_start(self) -> None:
         """Files may have changed since the last start, and a new program may refuse them."""

@@ -26,6 +26,7 @@ IDENTITIES = {
 }
 PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs"]
 EXPORTERS = ["prometheus-node-exporter", "node_exporter"]
+GATEWAY_FIELDS = ["id", "role", "group", "healthy", "heard_ms", "faults"]
 
 
 def main(share: str) -> None:
@@ -98,7 +99,7 @@ def cluster() -> dict[str, Any] | None:
         "id": status["cluster_id"],
         "nodes": {node["address"]: node["id"] for node in status["nodes"]},
         "unreachable": [it["address"] for it in status["nodes"] if it["role"] == "unreachable"],
-        "gateways": [gateway["id"] for gateway in status["gateways"]],
+        "gateways": [{key: it.get(key) for key in GATEWAY_FIELDS} for it in status["gateways"]],
     }
 
 

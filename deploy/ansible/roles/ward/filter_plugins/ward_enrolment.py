@@ -62,7 +62,7 @@ def _node_problems(name: str, site: Table) -> Iterator[str]:
 def _gateway_problems(name: str, site: Table) -> Iterator[str]:
     identity = site["hosts"][name]["id"]
 
-    if identity in site["cluster"]["gateways"]:
+    if any(gateway["id"] == identity for gateway in site["cluster"]["gateways"]):
         yield f"The cluster knows {identity}, but this host lacks its identity. {_advice(name)}"
 
 

@@ -242,6 +242,7 @@ FORMS = {
     "ward_prometheus_config": PATH,
     "ward_release": TEXT,
     "ward_replace": TEXT,
+    "ward_restart_alone": BOOLEAN,
     "ward_router_id": _number(1, 255),
     "ward_server_networks": _list("10.30.0.0/24, 10.31.0.7", _parsed_by(ipaddress.ip_network)),
     "ward_signing_key": FINGERPRINT.or_empty(),

@@ -128,6 +128,7 @@ def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
             "metrics": variables.get("ward_metrics_address", address if is_scraped else None),
             "floating": variables.get("ward_floating"),
             "router_id": int(variables.get("ward_router_id", ROUTER_ID)),
+            "tolerated_faults": variables.get("ward_tolerated_faults", []),
         }
     return hosts
 

@@ -18,6 +18,7 @@
       folders: []
       files: []
       wait_seconds: "{{ ward_wait_seconds }}"
+      partner_problem: "{{ ward_restart_problem }}"
       tolerated_faults: "{{ ward_tolerated_faults }}"
   register: ward_applied
   changed_when: ward_applied.stdout | default('') | length > 0

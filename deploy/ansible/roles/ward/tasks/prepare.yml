@@ -33,6 +33,13 @@
          + (ward_site.problems if inventory_hostname == ansible_play_hosts[0] else []) }}
   when: ward_problems | length > 0
 
+# site.yml lists these groups before the other gateways.
+- name: Let a standby or a broken gateway go before its partner
+  ansible.builtin.group_by:
+    key: ward_first_{{ 'cores' if 'cores' in group_names else 'edges' }}
+  changed_when: false
+  when: ward_site | ward_goes_first(inventory_hostname, ward_found)
+
 - name: Prepare the hosts
   when: not ansible_check_mode
   block:

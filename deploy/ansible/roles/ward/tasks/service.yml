@@ -31,6 +31,10 @@
       ansible.builtin.reboot:
       when: ward_service == 'gateway' and 'boxes' in group_names and not ward_found.is_box_in_use
 
+    - name: Look at the gateway's partners
+      ansible.builtin.include_tasks: partners.yml
+      when: ward_asks_for_partners
+
     - name: Apply settings and program, and wait until the service is healthy
       ansible.builtin.command:
         cmd: python3 - {{ ward_service }}
@@ -45,6 +49,7 @@
           addresses: "{{ ward_plan.services[ward_service].addresses | default([]) }}"
           ops: "{{ ward_plan.services[ward_service].ops | default('') }}"
           wait_seconds: "{{ ward_wait_seconds }}"
+          partner_problem: "{{ ward_restart_problem }}"
           # keepalived follows, and is then checked.
           tolerated_faults: >-
             {{ ward_tolerated_faults + (['NO_FAILOVER'] if ward_floating else []) }}

@@ -10,6 +10,12 @@ ward_seal_file: /etc/ward/seal/root
 ward_is_scraped: "{{ ward_site.hosts[inventory_hostname].metrics is truthy }}"
 ward_writes_backups: "{{ 'nodes' in group_names or 'collector' in group_names }}"
 
+ward_asks_for_partners: >-
+  {{ ward_service == 'gateway' and 'boxes' not in group_names and not ward_restart_alone | bool }}
+ward_restart_problem: >-
+  {{ ward_partners.stdout | default('') | ward_partner_problem(inventory_hostname, ward_site)
+     if ward_asks_for_partners else '' }}
+
 # What the filters need of the inventory.
 ward_options:
   name: "{{ inventory_hostname }}"
