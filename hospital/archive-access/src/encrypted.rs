@@ -6,6 +6,7 @@ use std::path::Path;
 use archive::reader::{Archive, Exported};
 use common::error::Error;
 use envelope::id::ObjectId;
+use envelope::segment::SideCarKey;
 
 use crate::associations::Associations;
 use crate::selection::Selection;
@@ -13,10 +14,25 @@ use crate::spill::LargeSet;
 
 /// Copies the selected objects of `archive` into the new folder `to`. The images of a subset come
 /// with their associations, without which they cannot be replayed or made into files.
-pub fn export(archive: &Archive, selection: &Selection, to: &Path) -> Result<Exported, Error> {
+/// `on_key` gets each wrapped data key of the copy once.
+pub fn export(
+    archive: &Archive,
+    selection: &Selection,
+    to: &Path,
+    mut on_key: impl FnMut(&SideCarKey),
+) -> Result<Exported, Error> {
+    let mut key_ids = LargeSet::default();
+    let mut on_copied_key = |key: &SideCarKey| {
+        if !key_ids.contains(&key.data_key_id)? {
+            key_ids.insert(&key.data_key_id)?;
+            on_key(key);
+        }
+        Ok(())
+    };
+
     let mut query = selection.query().clone();
     if !selection.is_restricted() {
-        return archive.export_selected(&query, to);
+        return archive.export_streaming(&query, to, None, &mut on_copied_key);
     }
 
     // The ids decide, and the query must not exclude an association.
@@ -43,7 +59,7 @@ pub fn export(archive: &Archive, selection: &Selection, to: &Path) -> Result<Exp
             false
         })
     };
-    let mut exported = archive.export_where(&query, to, &selects)?;
+    let mut exported = archive.export_streaming(&query, to, Some(&selects), &mut on_copied_key)?;
 
     let missed = failure.into_inner().or(chunks.damage.errors.pop());
     if exported.damage.is_none() && missed.is_some() {

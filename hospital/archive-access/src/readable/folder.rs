@@ -5,8 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use common::error::Error;
-use common::reason::Reason;
+use archive::reader::create_partial_folder;
 
 use super::ExportError;
 use super::csv_file::CsvFile;
@@ -23,30 +22,12 @@ pub struct NewFolder {
 impl NewFolder {
     /// Fails if `path` exists.
     pub fn create(path: &Path) -> Result<Self, ExportError> {
-        let exists = |path: &Path, remedy| {
-            let sentence = format!("{} is there already: {remedy}", path.display());
-            Error::new(Reason::AlreadyInitialised, sentence).into()
-        };
-        if path.symlink_metadata().is_ok() {
-            return Err(exists(path, "name a new folder"));
-        }
-        let partial = path.with_added_extension("partial");
-        let mut builder = DirBuilder::new();
-        let parent = partial.parent().unwrap_or(Path::new(""));
-        let created = builder.mode(0o700).recursive(true).create(parent);
-        match created.and_then(|()| builder.recursive(false).create(&partial)) {
-            Ok(()) => Ok(Self {
-                path: path.to_owned(),
-                partial,
-                files: 0,
-                is_finished: false,
-            }),
-            Err(_) if partial.exists() => {
-                let remedy = "another export is running, or was killed; remove it then";
-                Err(exists(&partial, remedy))
-            }
-            Err(error) => Err(unwritable(path, error)),
-        }
+        Ok(Self {
+            path: path.to_owned(),
+            partial: create_partial_folder(path)?,
+            files: 0,
+            is_finished: false,
+        })
     }
 
     pub(super) fn create_dir(&self, name: &str) -> Result<(), ExportError> {

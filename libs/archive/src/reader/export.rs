@@ -3,17 +3,16 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use common::error::{Error, Result};
 use common::reason::Reason;
 use envelope::id::{DataKeyId, FlowId, ObjectId};
-use envelope::segment::{Entry, Fragment, Item, RunRecord, SideCarKey};
+use envelope::segment::{Entry, Fragment, Item, RunRecord, SideCarKey, side_car_name};
 
 use super::Archive;
 use super::entries::EntryIterator;
-use super::export_files::{SeriesCopy, unwritable};
+use super::export_files::{SeriesCopy, create_partial_folder, unwritable};
 use super::location::is_unanswered;
 use super::object::{EntryPosition, Filter};
 use super::query::{Matcher, Query};
@@ -28,7 +27,7 @@ pub struct Exported {
     pub objects: u64,
     /// The total size of the exported objects in encrypted form, in bytes.
     pub bytes: u64,
-    /// The wrapped data keys of all of them.
+    /// The wrapped data keys of all of them; empty after [`Archive::export_streaming`].
     pub keys: BTreeMap<DataKeyId, SideCarKey>,
     /// Places of the archive that could not be read, and are missing.
     pub damaged: u64,
@@ -39,12 +38,18 @@ pub struct Exported {
 /// Decides by their ids which of a query's objects are copied; `None` for all.
 type IdFilter<'a> = Option<&'a dyn Fn(ObjectId) -> bool>;
 
+/// Receives a wrapped data key once for each segment of the copy that has it.
+type KeyReceiver<'a> = &'a mut dyn FnMut(&SideCarKey) -> Result<()>;
+
 /// The export of one series.
 struct Export<'a> {
     matcher: Matcher,
     selects: IdFilter<'a>,
     copy: SeriesCopy<'a>,
     side_cars: SideCars,
+    on_key: KeyReceiver<'a>,
+    /// Data keys whose absence is already counted as damage.
+    missing_keys: HashSet<DataKeyId>,
     /// Objects that are copied and have not ended, with their data keys and flows.
     objects: HashMap<ObjectId, (DataKeyId, FlowId)>,
     /// Flows that are being copied and have not ended.
@@ -67,8 +72,8 @@ impl Archive {
     ///
     /// # Errors
     ///
-    /// `ALREADY_INITIALISED` when `to` exists; `STORAGE` when something cannot be read or written:
-    /// the folder is then not there.
+    /// `ALREADY_INITIALISED` when `to` exists, or the unfinished folder of another export to it;
+    /// `STORAGE` when something cannot be read or written: the folder is then not there.
     pub fn export(&self, filter: &Filter, to: &Path) -> Result<Exported> {
         self.export_selected(&filter.clone().into(), to)
     }
@@ -80,41 +85,34 @@ impl Archive {
     ///
     /// As for [`export`](Self::export).
     pub fn export_selected(&self, query: &Query, to: &Path) -> Result<Exported> {
-        self.export_atomically(query, None, to)
+        let mut keys = BTreeMap::new();
+        let exported = self.export_streaming(query, to, None, &mut |key| {
+            keys.insert(key.data_key_id, key.clone());
+            Ok(())
+        })?;
+
+        Ok(Exported { keys, ..exported })
     }
 
-    /// As [`export_selected`](Self::export_selected), of those objects for whose id `selects`
-    /// returns true. The copy has no entries of flows.
+    /// As [`export_selected`](Self::export_selected), in memory that does not grow with the
+    /// archive: the data keys are not collected, but passed to `on_key`, once for each segment.
+    ///
+    /// With `selects`, only the objects are copied for whose id it returns true, and no entries of
+    /// flows.
     ///
     /// # Errors
     ///
-    /// As for [`export`](Self::export).
-    pub fn export_where(
+    /// As for [`export`](Self::export), and those of `on_key`.
+    pub fn export_streaming(
         &self,
         query: &Query,
         to: &Path,
-        selects: &dyn Fn(ObjectId) -> bool,
-    ) -> Result<Exported> {
-        self.export_atomically(query, Some(selects), to)
-    }
-
-    fn export_atomically(
-        &self,
-        query: &Query,
         selects: IdFilter<'_>,
-        to: &Path,
+        on_key: KeyReceiver<'_>,
     ) -> Result<Exported> {
-        if to.exists() {
-            let message = format!("{} is there already: name a new folder", to.display());
-            return Err(Error::new(Reason::AlreadyInitialised, message));
-        }
-        let partial = to.with_added_extension("partial");
-        let mut builder = fs::DirBuilder::new();
-        // It names people's devices: for its owner alone, until the owner decides otherwise.
-        let made = builder.recursive(true).mode(0o700).create(&partial);
-        made.map_err(|error| unwritable(&partial, error))?;
+        let partial = create_partial_folder(to)?;
 
-        let copied = self.export_into(query, selects, &partial);
+        let copied = self.export_into(query, &partial, selects, on_key);
         let exported = copied.and_then(|exported| {
             fs::rename(&partial, to).map_err(|error| unwritable(to, error))?;
             Ok(exported)
@@ -126,7 +124,13 @@ impl Archive {
         exported
     }
 
-    fn export_into(&self, query: &Query, selects: IdFilter<'_>, to: &Path) -> Result<Exported> {
+    fn export_into(
+        &self,
+        query: &Query,
+        to: &Path,
+        selects: IdFilter<'_>,
+        on_key: KeyReceiver<'_>,
+    ) -> Result<Exported> {
         let mut exported = Exported::default();
         for walk in EntryIterator::of_each_series(&self.files, None, Depth::Payloads, query)? {
             let export = Export {
@@ -134,6 +138,8 @@ impl Archive {
                 selects,
                 copy: SeriesCopy::new(&self.files, walk.series(), to),
                 side_cars: SideCars::strict(&self.files),
+                on_key: &mut *on_key,
+                missing_keys: HashSet::new(),
                 objects: HashMap::new(),
                 flows: HashSet::new(),
                 runs: SlotMap::default(),
@@ -288,12 +294,27 @@ impl Export<'_> {
             Ok(Some(key)) => {
                 let is_new = self.copy.add_key(key);
                 if is_new {
-                    self.exported.keys.insert(id, key.clone());
+                    (self.on_key)(key)?;
                 }
                 Ok(())
             }
-            Ok(None) => Ok(()),
+            Ok(None) => self.note_missing_key(sequence, id),
             Err(error) => self.exported.note(error),
         }
+    }
+
+    /// An intact side-car lacks a key if it was copied before its segment, while both grew.
+    fn note_missing_key(&mut self, sequence: u64, id: DataKeyId) -> Result<()> {
+        let is_new = self.missing_keys.insert(id);
+        if !is_new {
+            return Ok(());
+        }
+
+        let message = format!(
+            "{} lacks the data key {id}, so its objects do not open: restore that file from a \
+             newer copy",
+            side_car_name(sequence)
+        );
+        self.exported.note(Error::new(Reason::Storage, message))
     }
 }

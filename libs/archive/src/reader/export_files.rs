@@ -2,10 +2,10 @@
 //! numbers without holes.
 
 use std::collections::BTreeMap;
-use std::fs::{File, OpenOptions};
+use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
 
 use common::error::{Error, Result};
 use common::reason::Reason;
@@ -169,6 +169,40 @@ impl<'a> SeriesCopy<'a> {
         let sequence = self.series.first() + self.written;
         self.written += 1;
         sequence
+    }
+}
+
+/// Creates the empty folder that an export fills, and renames to `to` when it is complete.
+///
+/// # Errors
+///
+/// `ALREADY_INITIALISED` when either folder exists; `STORAGE` or `STORAGE_FULL` when it cannot be
+/// created.
+pub fn create_partial_folder(to: &Path) -> Result<PathBuf> {
+    let exists = |path: &Path, remedy: &str| {
+        let message = format!("{} is there already: {remedy}", path.display());
+        Error::new(Reason::AlreadyInitialised, message)
+    };
+    if to.symlink_metadata().is_ok() {
+        return Err(exists(to, "name a new folder"));
+    }
+
+    // It names people's devices: for its owner alone, until the owner decides otherwise.
+    let mut builder = DirBuilder::new();
+    builder.mode(0o700);
+
+    let partial = to.with_added_extension("partial");
+    let parent = partial.parent().unwrap_or(Path::new(""));
+    let created = builder.recursive(true).create(parent);
+
+    // What a killed export has left may be of other patients, and must not join this export.
+    match created.and_then(|()| builder.recursive(false).create(&partial)) {
+        Ok(()) => Ok(partial),
+        Err(_) if partial.exists() => {
+            let remedy = "another export is running, or was killed; remove it then";
+            Err(exists(&partial, remedy))
+        }
+        Err(error) => Err(unwritable(to, error)),
     }
 }
 

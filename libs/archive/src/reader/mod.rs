@@ -64,6 +64,8 @@ use common::known_store::StoreFault;
 use common::reason::Reason;
 pub use deletions::{DELETIONS, Deletions};
 pub use export::Exported;
+#[doc(hidden)]
+pub use export_files::create_partial_folder;
 pub use gaps::{GapInfo, Gaps};
 pub use holds::{HoldLock, HoldOrder, holds};
 pub use index::Index;

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
-use archive::reader::{Archive, DataKeySource, Exported, Query};
+use archive::reader::{Archive, DataKeySource, Query};
 use archive_access::encrypted;
 use archive_access::patients::{Search, Searched};
 use archive_access::reading::Reading;
 use archive_access::selection::Selection;
 use archive_access::selection::absent::WithoutPayloads;
 use common::archive_read::Purpose;
+use envelope::segment::SideCarKey;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
@@ -51,7 +52,17 @@ pub(crate) async fn run(
     }
 
     let without_payloads = WithoutPayloads::read(archives, &query)?;
-    let exported = encrypted::export(&archive, &selection, dir)?;
+
+    // A year's archive has millions of data keys, so they are only counted unless they are wanted.
+    let mut key_count = 0;
+    let mut keys_to_open = Vec::new();
+    let exported = encrypted::export(&archive, &selection, dir, |key| {
+        key_count += 1;
+        if arguments.data_keys.is_some() {
+            keys_to_open.push(key.clone());
+        }
+    })?;
+
     if let (Some(path), Some(client)) = (&arguments.data_keys, client) {
         let reading = Reading::new(&client, Purpose::Export, arguments.reason.text());
         let reading = match exported.objects {
@@ -59,7 +70,7 @@ pub(crate) async fn run(
             0 => reading,
             _ => reading.of(Archive::open(dir)?.tally(&Query::default())?),
         };
-        let written = write_data_keys(&reading, &exported, path).await;
+        let written = write_data_keys(&reading, &keys_to_open, path).await;
         let remedy = format!("remove {} before you export again", dir.display());
         written.map_err(|failure| failure.and(remedy))?;
     }
@@ -67,7 +78,7 @@ pub(crate) async fn run(
     let view = ExportView {
         objects: exported.objects,
         bytes: exported.bytes,
-        data_keys: exported.keys.len() as u64,
+        data_keys: key_count,
         damaged: exported.damaged,
         without_payloads,
     };
@@ -106,11 +117,12 @@ pub(super) async fn check_people_of_all_archives(
 /// Writes the opened data keys as the reader in Python takes them.
 async fn write_data_keys(
     reading: &Reading<'_>,
-    exported: &Exported,
+    keys: &[SideCarKey],
     path: &Path,
 ) -> Result<(), Failure> {
     let mut opened = Map::new();
-    for (id, key) in &exported.keys {
+    for key in keys {
+        let id = key.data_key_id;
         let unwrapped = reading.unwrap_data_key(&key.wrapped, &key.context).await;
         let unwrapped = unwrapped.map_err(|error| {
             Failure::from(error).of(format!(

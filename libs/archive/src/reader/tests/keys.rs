@@ -2,7 +2,7 @@
 
 use common::error::Result;
 use common::reason::Reason;
-use envelope::segment::side_car_name;
+use envelope::segment::{SideCar, side_car_name};
 
 use super::fixture::{Draft, Folder, Kms, V2, get, objects, payload};
 use crate::reader::keys::unwrap_each;
@@ -133,4 +133,22 @@ async fn a_cut_side_car_opens_what_it_can_and_fails_checks_and_exports() {
     assert_eq!((structure.keyless, report.opened), (4, 0));
     let exported = archive.export(&Filter::default(), &folder.path("copy"));
     assert!(exported.unwrap().damage.is_some());
+}
+
+#[test]
+fn an_export_reports_a_key_that_an_intact_side_car_lacks() {
+    let folder = folder_of(&monitors(2));
+    folder.edit(&side_car_name(1), |bytes| {
+        let mut side_car = SideCar::decode(bytes).unwrap();
+        side_car.keys.pop();
+        *bytes = side_car.encode();
+    });
+
+    let archive = folder.archive();
+    let exported = archive.export(&Filter::default(), &folder.path("copy"));
+    let exported = exported.unwrap();
+    assert_eq!((exported.keys.len(), exported.damaged), (1, 1));
+
+    let damage = exported.damage.unwrap();
+    assert!(damage.message().contains(&side_car_name(1)), "{damage}");
 }

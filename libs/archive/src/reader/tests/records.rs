@@ -339,9 +339,15 @@ async fn an_export_by_ids_has_nothing_of_other_objects() {
     let listed = objects(&archive);
     let ids = [listed[0].object_id, listed[2].object_id];
     let to = folder.path("copy");
-    let exported = archive.export_where(&Query::default(), &to, &|id| ids.contains(&id));
+    let selects = |id| ids.contains(&id);
+    let mut key_count = 0;
+    let exported = archive.export_streaming(&Query::default(), &to, Some(&selects), &mut |_| {
+        key_count += 1;
+        Ok(())
+    });
     let exported = exported.unwrap();
-    assert_eq!((exported.objects, exported.keys.len()), (2, 1));
+    assert_eq!((exported.objects, key_count), (2, 1));
+    assert!(exported.keys.is_empty());
 
     let copy = Archive::open(&to).unwrap();
     assert_eq!(verified(&copy).await, 2);
@@ -350,4 +356,18 @@ async fn an_export_by_ids_has_nothing_of_other_objects() {
         let bytes = std::fs::read(file.unwrap().path()).unwrap();
         assert_eq!(memchr::memmem::find(&bytes, b"mon-2"), None);
     }
+}
+
+#[test]
+fn an_export_neither_takes_nor_removes_what_a_killed_one_has_left() {
+    let folder = Folder::new();
+    folder.close(1, &three_records());
+
+    let left = folder.path("copy.partial").join("of-another-patient");
+    std::fs::create_dir_all(&left).unwrap();
+
+    let to = folder.path("copy");
+    let refused = folder.archive().export_selected(&Query::default(), &to);
+    assert_eq!(refused.unwrap_err().reason(), Reason::AlreadyInitialised);
+    assert!(left.exists() && !to.exists());
 }
