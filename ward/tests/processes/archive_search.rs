@@ -199,6 +199,7 @@ fn check_no_payloads(stack: &mut Stack, pump: SocketAddr) {
         "gaps",
         "stats",
         "verify --no-kms",
+        "hold pump-3 --reason case",
         &format!("export --device pump-3 --out {out}"),
         &format!("export --device pump-3 --readable {out}-readable"),
         &format!("{replay} --receiver {pump}"),

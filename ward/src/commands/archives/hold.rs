@@ -1,6 +1,7 @@
 //! `ward archive hold` and `release`: whether anything of a device may be deleted. Needs no KMS.
 
-use archive::reader::HoldOrder;
+use archive::reader::{Archive, Filter, HoldOrder};
+use archive_access::selection::absent::WithoutPayloads;
 use clap::Args;
 use common::time::rfc3339_or_unknown;
 use serde::Serialize;
@@ -8,6 +9,7 @@ use sys::terminal::visible_value;
 
 use super::known_devices;
 use super::open::archive;
+use super::selection::warn_of_payloads;
 use crate::arguments::GlobalOptions;
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
@@ -49,7 +51,7 @@ pub(crate) fn run(
         .is_ok_and(|held| held.contains_key(&order.device));
     archive.order_hold(&order)?;
     if held {
-        known_devices::check(std::slice::from_ref(&archive), &order.device);
+        warn_of_what_is_absent(&archive, &order.device);
     } else if was_held {
         print_note(
             "what has expired during the hold is deleted within about a minute, and from an S3 \
@@ -65,6 +67,20 @@ pub(crate) fn run(
         );
     }
     print(global.format(), &HoldView::from(order))
+}
+
+/// A hold keeps only what is there. It is in force already, so nothing here may fail the command.
+fn warn_of_what_is_absent(archive: &Archive, device: &str) {
+    let archives = std::slice::from_ref(archive);
+    known_devices::check(archives, device);
+
+    let device = Some(device.to_owned());
+    match WithoutPayloads::read(archives, &Filter { device }.into()) {
+        Ok(without_payloads) => warn_of_payloads(&without_payloads),
+        Err(error) => print_note(format_args!(
+            "warning: whether its payloads were archived is unknown: {error}"
+        )),
+    }
 }
 
 /// Fits a name or a reason into one line, so that its formatting never prevents a hold.
