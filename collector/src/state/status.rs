@@ -17,11 +17,14 @@ impl Collector {
     pub(crate) fn status(&self) -> v1::GetCollectorStatusResponse {
         let now_ms = sys::clock::wall_ms();
         let view = self.directory.view();
-        let mut warnings = self.faults();
+
+        let mut faults = self.faults();
+        let store_fault = self.known_store.check().err();
+        faults.extend(store_fault.map(|fault| self.known_store.sentence(&fault)));
+
+        let mut warnings = faults.clone();
         let loss_warning = self.loss_warning(now_ms);
         warnings.extend(loss_warning.clone());
-        let store_fault = self.known_store.check().err();
-        warnings.extend(store_fault.map(|fault| self.known_store.sentence(&fault)));
         warnings.extend(self.postponed());
         let disks = self.disks.own();
         let low_disks = disks.iter().filter_map(DiskReport::warning);
@@ -31,6 +34,7 @@ impl Collector {
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
         let firewalls = self.firewalls.list(sys::clock::monotonic(), now_ms);
         warnings.extend(firewalls.iter().filter_map(firewall_warning));
+
         let observations = self.observations();
         let meta = &observations.meta;
         if now_ms.saturating_sub(meta.deleted_early_ms) < DELETION_WARNING_MS {
@@ -47,6 +51,7 @@ impl Collector {
             source_addresses: self.edge_sources.of(&stored.gateway),
             ..reporter(stored, now_ms)
         });
+
         v1::GetCollectorStatusResponse {
             now_ms,
             created_ms: meta.created_ms,
@@ -60,6 +65,7 @@ impl Collector {
             reporters: reporters.collect(),
             version: Some(common::version::VERSION.to_owned()),
             program_replaced: sys::program::is_replaced(),
+            faults: Some(faults.join(" ")),
         }
     }
 

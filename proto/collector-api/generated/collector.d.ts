@@ -255,6 +255,7 @@ declare namespace collector {
     disks: DiskSpace[];
     version: string | null;
     program_replaced: boolean | null;
+    faults: string | null;
   }
   interface Host {
     address: string;

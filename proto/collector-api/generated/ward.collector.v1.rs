@@ -2472,6 +2472,10 @@ pub struct GetCollectorStatusResponse {
     /// Whether its program file was replaced or removed since it started; absent if that is unknown.
     #[prost(bool, optional, tag = "21")]
     pub program_replaced: ::core::option::Option<bool>,
+    /// Those of `warnings` that say why it cannot store reports or answer queries, or that its store
+    /// is not the known one. Empty if there is none; absent from collectors before 0.4.0.
+    #[prost(string, optional, tag = "22")]
+    pub faults: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// The file system of a folder that a process writes to.
 #[derive(serde::Serialize)]

@@ -66,7 +66,7 @@ impl Area {
             Self::Disks => "each node and gateway reported enough space",
             Self::Ledgers => "each archive agrees with its anchor in the cluster",
             Self::Versions => "all nodes and gateways run the same version",
-            Self::Collector => "it answered",
+            Self::Collector => "it answered, and has no fault",
         }
     }
 }

@@ -92,14 +92,26 @@ fn until_checked(stack: &Stack, expected: &[(&str, &str)]) {
     }
 }
 
-fn the_check_fails_while_the_collector_is_stopped(stack: &Stack) {
-    for (signal, code) in [(Signal::STOP, 1), (Signal::CONT, 0)] {
-        kill_process(stack.pid("collector").unwrap(), signal).unwrap();
+fn the_check_fails_while_the_collector_is_stopped_or_has_another_store(stack: &Stack) {
+    let until_exit_code = |code: i32| {
         wait_for(&format!("the check to exit with {code}"), || {
             let mut command = stack.verb(&["cluster", "status", "--check", "--only", "collector"]);
             command.arg("--data-dir").arg(stack.dir().join("operator"));
             (command.output().unwrap().status.code() == Some(code)).then_some(())
         });
+    };
+
+    for (signal, code) in [(Signal::STOP, 1), (Signal::CONT, 0)] {
+        kill_process(stack.pid("collector").unwrap(), signal).unwrap();
+        until_exit_code(code);
+    }
+
+    // The collector goes on answering.
+    let id_file = stack.dir().join("collector/collector.id");
+    let known_id = std::fs::read(&id_file).unwrap();
+    for (id, code) in [(b"another".as_slice(), 1), (known_id.as_slice(), 0)] {
+        std::fs::write(&id_file, id).unwrap();
+        until_exit_code(code);
     }
 }
 
@@ -147,7 +159,7 @@ fn a_process_that_cannot_do_its_job_is_named() {
         "ledgers",
     ];
     until_checked(&stack, &working.map(|area| (area, "good")));
-    the_check_fails_while_the_collector_is_stopped(&stack);
+    the_check_fails_while_the_collector_is_stopped_or_has_another_store(&stack);
 
     signal("node-1", Signal::STOP);
     until_served(collector, "/ready", &[" 503 ", "the cluster"]);

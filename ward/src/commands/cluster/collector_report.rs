@@ -53,12 +53,12 @@ impl CollectorReport {
         }
     }
 
-    /// Whether it answers. `None`, here and below, if none is registered.
+    /// Whether it answers, and has no fault. `None`, here and below, if none is registered.
     pub(super) fn availability(&self) -> Option<Verdict> {
         match self {
             Self::Unregistered => None,
             Self::Missing(status) => Some(status.clone().into()),
-            Self::Answered(_) => Some(Status::observed_now("it answered").into()),
+            Self::Answered(answer) => Some(fault_status(answer).into()),
         }
     }
 
@@ -113,6 +113,14 @@ impl CollectorReport {
     }
 }
 
+fn fault_status(answer: &GetCollectorStatusResponse) -> Status {
+    match answer.faults.as_deref() {
+        None => Status::unknown("it answered, but does not report faults before 0.4.0"),
+        Some("") => Status::observed_now("it answered, and has no fault"),
+        Some(faults) => Status::bad(faults, "see `ward collector status` and its log"),
+    }
+}
+
 fn version_status<'a>(
     program: &ProgramReport,
     nodes: impl IntoIterator<Item = &'a ProgramReport>,
@@ -149,6 +157,20 @@ pub(super) const NEEDS_OPERATOR: &str =
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_answer_is_good_only_if_it_says_that_there_is_no_fault() {
+        let status = |faults: Option<&str>| {
+            fault_status(&GetCollectorStatusResponse {
+                faults: faults.map(str::to_owned),
+                ..GetCollectorStatusResponse::default()
+            })
+        };
+
+        assert!(status(Some("")).is_good());
+        assert!(matches!(status(Some("cannot write")), Status::Bad { .. }));
+        assert!(matches!(status(None), Status::Unknown { .. }));
+    }
 
     #[test]
     fn only_a_collector_of_another_version_needs_an_installation() {
