@@ -8,17 +8,26 @@ use envelope::segment::{Summary, index_name, segment_name};
 
 use crate::reader::{Index, SegmentScan, scan};
 
+/// What a segment holds, as far as it can be read.
+pub(super) struct SegmentContent {
+    pub(super) summary: Summary,
+    pub(super) is_damaged: bool,
+}
+
 /// Answers what segment `sequence` holds, and makes its index where there is none that can be used;
 /// `None` when the segment cannot be read. `before` is the segment before, and `followed` a scan
 /// that began while the segment was open.
-pub(super) fn summary(
+pub(super) fn content(
     dir: &Path,
     sequence: u64,
     before: Option<&Summary>,
     followed: Option<SegmentScan>,
-) -> Option<Summary> {
+) -> Option<SegmentContent> {
     if let Ok(Some(index)) = Index::open(dir, sequence) {
-        return Some(index.summary().clone());
+        return Some(SegmentContent {
+            summary: index.summary().clone(),
+            is_damaged: false,
+        });
     }
 
     let file = segment_name(sequence);
@@ -42,7 +51,10 @@ pub(super) fn summary(
     if let Some(Err(error)) = written {
         tracing::warn!(sequence, %error, "a segment has no index: the next start makes it");
     }
-    Some(scanned.summary)
+    Some(SegmentContent {
+        summary: scanned.summary,
+        is_damaged: scanned.damaged_at.is_some(),
+    })
 }
 
 /// An index can be large and is made again, so it must not use the reserve of the gateway's state.

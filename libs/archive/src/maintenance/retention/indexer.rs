@@ -8,7 +8,7 @@ use std::path::Path;
 use envelope::segment::{Series, Summary};
 
 use super::follow::Follower;
-use super::index;
+use super::index::{self, SegmentContent};
 use crate::maintenance::backlog::{Backlog, list_closed};
 use crate::writer::{OpenSegments, SegmentFolder};
 
@@ -41,13 +41,13 @@ impl Indexer {
         Ok(self.pending.front())
     }
 
-    /// Makes a segment's index unless it has one, and returns its summary; `None` if the segment
+    /// Makes a segment's index unless it has one, and returns its content; `None` if the segment
     /// cannot be read.
-    pub(super) fn summary(&mut self, dir: &Path, sequence: u64) -> Option<Summary> {
+    pub(super) fn content(&mut self, dir: &Path, sequence: u64) -> Option<SegmentContent> {
         let follower = self.followers.get_mut(&Series::of(sequence));
         let followed = follower.and_then(|follower| follower.finish(sequence));
         let before = summary_before(&self.last_done, sequence);
-        index::summary(dir, sequence, before, followed)
+        index::content(dir, sequence, before, followed)
     }
 
     /// Passes from the next closed segment, which has this summary, to that of another series.

@@ -12,6 +12,7 @@
 //! All state is in the archive's folder, and is read there after a restart.
 
 mod catalog;
+mod damaged;
 mod delete;
 mod expiry;
 mod follow;

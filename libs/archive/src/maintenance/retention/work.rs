@@ -10,6 +10,7 @@ use common::confirmed_time::ClockReading;
 use envelope::segment::{LedgerEvent, index_name, segment_name, side_car_name, signature_name};
 
 use super::catalog::SegmentCatalog;
+use super::damaged::{DamagedSegments, SegmentStamp};
 use super::delete::{CrashPoint, DeletionLog};
 use super::expiry::ExpirySearch;
 use super::indexer::Indexer;
@@ -27,6 +28,9 @@ pub(super) struct RetentionWorker {
     indexer: Indexer,
     pub(super) catalog: SegmentCatalog,
     pub(super) search: ExpirySearch,
+    /// Segments that are damaged or unreadable, and when their files are checked next.
+    damaged: DamagedSegments,
+    next_damage_check: Option<Instant>,
     deletion_log: Option<DeletionLog>,
     /// Closed segments that are to be entered into the ledger, oldest first, and when that is tried
     /// next.
@@ -100,6 +104,8 @@ impl RetentionWorker {
             indexer: Indexer::default(),
             catalog: SegmentCatalog::default(),
             search,
+            damaged: DamagedSegments::default(),
+            next_damage_check: None,
             deletion_log: None,
             unledgered: VecDeque::new(),
             next_ledger_entry: None,
@@ -124,7 +130,6 @@ impl RetentionWorker {
         };
 
         let result = self.try_step(&open, now_ms);
-        let failing = result.is_err();
         if let Err(error) = &result
             && !self.reported.failing
         {
@@ -133,9 +138,15 @@ impl RetentionWorker {
                 "archive maintenance failed; it is tried again: check the disk"
             );
         }
-        self.reported.failing = failing;
-        metrics::failing(failing);
+        self.reported.failing = result.is_err();
+        metrics::failing(self.is_failing());
         result.unwrap_or(false)
+    }
+
+    /// Whether the last step has failed, or a segment is damaged. Such a segment may have data of
+    /// any device, so it expires late or never.
+    pub(super) fn is_failing(&self) -> bool {
+        self.reported.failing || self.damaged.is_any_present()
     }
 
     /// Does one small step of maintenance on the archive's files, which are called segments. `open`
@@ -156,6 +167,13 @@ impl RetentionWorker {
                 self.enter_next()?;
                 self.sign_next();
             }
+            return Ok(true);
+        }
+
+        // The step ends here, since an empty catalog must decide neither expiry nor capacity.
+        if self.check_damaged() {
+            tracing::info!("a damaged segment was replaced: the closed segments are listed again");
+            self.forget_closed();
             return Ok(true);
         }
 
@@ -183,10 +201,38 @@ impl RetentionWorker {
         Ok(has_more_to_sign || has_more_to_delete || has_more_to_enter || has_more_to_index)
     }
 
+    /// Checks the files of the damaged segments if that is due; returns whether one was replaced.
+    fn check_damaged(&mut self) -> bool {
+        let now = sys::clock::monotonic();
+        if self.next_damage_check.is_some_and(|next| now < next) {
+            return false;
+        }
+        self.next_damage_check = Some(now + self.expiry_pause);
+        self.damaged.check_replaced(&self.segments)
+    }
+
+    /// Makes the next steps add all closed segments again, as after a restart. One entry of the
+    /// catalog cannot be corrected alone: its objects also decide how long earlier segments stay.
+    fn forget_closed(&mut self) {
+        self.indexer = Indexer::default();
+        self.catalog = SegmentCatalog::default();
+        self.unledgered.clear();
+        self.unsigned.clear();
+        self.expired.clear();
+        self.next_expiry = None;
+    }
+
     /// Indexes a closed segment, and adds it to the catalog.
     fn add_closed(&mut self, sequence: u64) -> io::Result<()> {
         let dir = self.segments.dir();
-        let summary = self.indexer.summary(dir, sequence);
+        let stamp = SegmentStamp::of(dir, sequence);
+        let content = self.indexer.content(dir, sequence);
+        if content.as_ref().is_none_or(|content| content.is_damaged) {
+            self.damaged.insert(sequence, stamp);
+        } else {
+            self.damaged.remove(sequence);
+        }
+        let summary = content.map(|content| content.summary);
 
         // What can fail comes first, so that another attempt counts nothing twice.
         let bytes = files_bytes(dir, sequence)?;
@@ -380,7 +426,7 @@ impl RetentionWorker {
     /// catalog.
     ///
     /// `Ok` does not mean that the segment was deleted. A segment that a legal hold protects stays,
-    /// and is counted in `self.held`. A segment that cannot be read stays too.
+    /// and is counted in `self.held`. A segment that cannot be read stays too, and is reported.
     fn delete(
         &mut self,
         deletion_log: &mut DeletionLog,
@@ -398,9 +444,14 @@ impl RetentionWorker {
             return Ok(());
         }
 
-        let Some(summary) = index::summary(dir, sequence, None, None) else {
+        let stamp = SegmentStamp::of(dir, sequence);
+        let Some(content) = index::content(dir, sequence, None, None) else {
+            if self.segments.has(sequence)? {
+                self.damaged.insert(sequence, stamp);
+            }
             return Ok(());
         };
+        let summary = content.summary;
 
         // Tests use this hook to interrupt the deletion, as a power cut would.
         #[cfg(test)]
@@ -415,6 +466,7 @@ impl RetentionWorker {
         // after the segment itself was removed.
         if !self.segments.has(sequence)? {
             self.catalog.remove(sequence, &summary);
+            self.damaged.remove(sequence);
         }
 
         if deleted? {
@@ -479,7 +531,8 @@ const ENTRY_PAUSE: Duration = Duration::from_secs(30);
 
 const SIGNATURE_PAUSE: Duration = Duration::from_secs(30);
 
-/// Between two searches for expired segments, each of which reads the holds.
+/// Between two searches for expired segments, each of which reads the holds. Also between two
+/// checks of the damaged segments.
 const EXPIRY_PAUSE: Duration = Duration::from_secs(60);
 
 /// How long another may have the lock of holds before that is an error.

@@ -172,9 +172,11 @@ fn any_hold_keeps_a_damaged_segment() {
     rig.reader().order_hold(&order("ct-1", true)).unwrap();
     run_until_done(&mut work, 2);
     assert!(path.exists());
+    assert!(work.is_failing());
     rig.reader().order_hold(&order("ct-1", false)).unwrap();
     run_until_done(&mut work, 2);
     assert!(!path.exists());
+    assert!(!work.is_failing());
 }
 
 // Mutation: one step deletes everything that has expired, and the gateway's end waits for it.

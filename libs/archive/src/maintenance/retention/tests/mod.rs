@@ -6,6 +6,7 @@ mod dates;
 mod deleting;
 mod entering;
 mod indexing;
+mod restoring;
 pub(crate) mod series;
 pub(crate) mod signing;
 mod syncs;
