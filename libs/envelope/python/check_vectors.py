@@ -14,6 +14,7 @@ import secrets
 import struct
 import tempfile
 
+import check_archives
 import segment_vectors
 import ward_formats as formats
 
@@ -156,7 +157,7 @@ def open_entries(vector, entries):
         path.write_bytes(segment)
         path.with_suffix(".keys").write_bytes(bytes.fromhex(vector["side_car"]) + b"interrupted")
         archive = formats.Archive(folder, {vector["data_key_id"]: vector["data_key"]})
-    formats.require(not archive.is_damaged)
+    formats.require(not archive.problems)
     return {it.object_id.hex(): it.open(archive.data_key_for) for it in archive.objects}
 
 
@@ -204,6 +205,7 @@ def main():
     print(f"segment of format 1: {check_segment(entries)} entries agree")
     side_car = bytes.fromhex((folder / "side_car.hex").read_text("utf-8"))
     print(f"side-car: {len(formats.side_car(side_car))} keys agree")
+    print(f"open-archive: {check_archives.check_all()} folders are judged as expected")
     print(check_cobblestone())
 
 

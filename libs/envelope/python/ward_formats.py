@@ -15,7 +15,8 @@ KEYS is a JSON file. `data_keys` maps the ids of data keys to the keys (objects,
 needs `key_id`, `key_version` and `key_version_secret`. Everything but numbers is in hexadecimal.
 
 open-archive reads both segment formats, series by series. It authenticates each object, but
-compares no root: only `ward archive verify` shows that nothing was removed.
+compares no root: only `ward archive verify` shows that nothing was removed. It writes all that
+opens. If something is damaged or missing, it names that on standard error and exits with 1.
 """
 
 import dataclasses
@@ -23,6 +24,7 @@ import hashlib
 import hmac
 import json
 import pathlib
+import re
 import secrets
 import struct
 import sys
@@ -218,6 +220,8 @@ NONCE, CHECKSUM, TRAILER = 12, 4, 17
 FRAGMENT, FLOW_OPENED, FLOW_CLOSED, GAP, MARK, RUN, RECORD, SHORT_MARK = range(1, 9)
 FIRST, LAST = 1, 2
 SHA256, BLAKE3 = 1, 2
+LEDGER_HEADER, LEDGER_RECORD = 24, 96
+SERIES_SEGMENTS = 2**32
 
 # The kinds of entries in each version of a segment.
 KINDS = {
@@ -287,6 +291,64 @@ def entries(data, version=1):
             return
         yield entry
         at += entry.size
+
+
+def is_torn(data: bytes, end: int, version: int) -> bool:
+    """Whether the bytes from an offset on may be an interrupted write: no whole entry follows."""
+    for at in range(end + 1, len(data.rstrip(b"\0"))):
+        try:
+            entry_at(data, at, version)
+        except REFUSED:
+            continue
+        return False
+    return True
+
+
+def deleted_segments(data: bytes) -> set[int]:
+    """The numbers in the file `deletions`, up to the first record that is not complete."""
+    numbers, at = set(), 0
+    while at + 12 <= len(data):
+        length, number = struct.unpack_from(">IQ", data, at)
+        end = at + 4 + length
+        if data[end : end + CHECKSUM] != struct.pack(">I", zlib.crc32(data[at:end])):
+            break
+        numbers.add(number)
+        at = end + CHECKSUM
+    return numbers
+
+
+def closed_segments(ledger: bytes) -> set[int]:
+    """The numbers in a ledger, up to the first record that is cut or has a wrong head."""
+    numbers = set()
+    head = hashlib.sha256(ledger[:LEDGER_HEADER]).digest()
+    for at in range(LEDGER_HEADER, len(ledger), LEDGER_RECORD):
+        record = ledger[at : at + LEDGER_RECORD]
+        head = hashlib.sha256(head + record[:64]).digest()
+        if record[64:] != head:
+            break
+        numbers.add(int.from_bytes(record[8:16], "big"))
+    return numbers
+
+
+def numbered(names: list[str], suffix: str) -> set[int]:
+    """The numbers of the segments that have a file with this suffix."""
+    pattern = re.compile(r"[0-9a-f]{16}\." + suffix)
+    return {int(name[:16], 16) for name in names if pattern.fullmatch(name)}
+
+
+def missing_ranges(known: set[int], accounted: set[int]) -> list[tuple[int, int]]:
+    """The first and last number of each hole: a series has every position from 1 to its last."""
+    ranges = []
+    previous = 0
+    for number in sorted(known | accounted):
+        first = max(previous, number - number % SERIES_SEGMENTS) + 1
+        last = number - 1 if number in accounted else number
+        if ranges and ranges[-1][1] + 1 == first <= last:
+            first, _ = ranges.pop()
+        if first <= last:
+            ranges.append((first, last))
+        previous = number
+    return ranges
 
 
 def side_car(data):
@@ -392,32 +454,96 @@ class Archive:
         self.objects = []
         self.fragmented = {}
         self.wrapped = {}
+        self.lacks_side_car = False
         self.warnings = set()
-        self.is_damaged = False
-        for path in sorted(pathlib.Path(folder).glob("*.seg")):
-            self.read_segment(path)
-            self.wrapped |= side_car(path.with_suffix(".keys").read_bytes())
+        self.problems = set()
+        try:
+            self.read_folder(pathlib.Path(folder))
+        except OSError as error:
+            self.problems.add(f"{error.filename} cannot be read: {error.strerror}")
 
     def data_key_for(self, data_key_id, context):
         """A data key, for a context that has every pair that the key was wrapped under."""
-        _, wrap_context = self.wrapped[data_key_id]
-        require(wrap_context.items() <= context.items())
+        # The pairs are lost with a sidecar, but the data key still authenticates the object.
+        if data_key_id in self.wrapped or not self.lacks_side_car:
+            _, wrap_context = self.wrapped[data_key_id]
+            require(wrap_context.items() <= context.items())
         return bytes.fromhex(self.data_keys[data_key_id.hex()])
 
-    def read_segment(self, path):
-        data = path.read_bytes()
+    def read_folder(self, folder: pathlib.Path) -> None:
+        names = [path.name for path in folder.iterdir()]
+        present = numbered(names, "seg")
+        if not present:
+            self.problems.add(f"{folder} has no segments")
+
+        # Only a gateway's archive has a ledger. All segments of an export are finished.
+        is_live = "ledger" in names
+        if is_live:
+            finished = closed_segments(self.read_file(folder / "ledger") or b"")
+            finished |= numbered(names, "idx")
+        else:
+            finished = present | numbered(names, "keys")
+
+        for number in sorted(present):
+            path = folder / f"{number:016x}.seg"
+            is_open = number not in finished and number + 1 not in present
+            data = self.read_file(path)
+            if data is not None:
+                self.read_segment(path.name, data, is_open)
+                self.read_side_car(path.with_suffix(".keys"), data[8:24])
+
+        deletions = self.read_file(folder / "deletions") if "deletions" in names else None
+        for first, last in missing_ranges(finished, present | deleted_segments(deletions or b"")):
+            which = "is" if first == last else f"to {last:016x}.seg are"
+            self.problems.add(f"{first:016x}.seg {which} missing, and no deletion is recorded")
+
+    def read_file(self, path: pathlib.Path) -> bytes | None:
+        try:
+            return path.read_bytes()
+        except OSError as error:
+            self.problems.add(f"{path.name} cannot be read: {error.strerror}")
+            return None
+
+    def read_segment(self, name: str, data: bytes, is_open: bool) -> None:
+        try:
+            version = segment_version(data)
+        except REFUSED:
+            is_being_created = is_open and len(data) < SEGMENT_HEADER
+            found = self.warnings if is_being_created else self.problems
+            found.add(f"{name} has no header of a known format, and was skipped")
+            return
+
         runs = {}
         end = SEGMENT_HEADER
-        for entry in entries(data[SEGMENT_HEADER:], segment_version(data)):
+        for entry in entries(data[SEGMENT_HEADER:], version):
             end += entry.size
             try:
                 self.add(entry, runs)
             except REFUSED:
-                self.warnings.add(f"{path.name} has damaged entries, which were skipped")
-                self.is_damaged = True
-        if end < len(data):
-            # An interrupted write leaves such bytes too, so they are no failure.
-            self.warnings.add(f"{path.name} cannot be read from byte {end} on")
+                self.problems.add(f"{name} has damaged entries, which were skipped")
+
+        if end == len(data):
+            return
+        if is_open and is_torn(data, end, version):
+            self.warnings.add(f"{name} is open, and ends in an unfinished write at byte {end}")
+        else:
+            self.problems.add(f"{name} is cut or damaged: it cannot be read from byte {end} on")
+
+    def read_side_car(self, path: pathlib.Path, segment_id: bytes) -> None:
+        data = self.read_file(path)
+        if data is None:
+            self.lacks_side_car = True
+            return
+        try:
+            self.wrapped |= side_car(data)
+        except REFUSED:
+            self.problems.add(f"{path.name} is damaged")
+            self.lacks_side_car = True
+            return
+
+        # A segment that is cut within its header has only a part of its id.
+        if not data[8:24].startswith(segment_id):
+            self.problems.add(f"{path.name} and its segment have different ids")
 
     def add(self, entry, runs):
         if entry.kind == FRAGMENT:
@@ -445,13 +571,13 @@ def is_omission(gap):
 
 
 def open_archive(keys, folder, out):
-    """Writes and lists each object of an archive. An object that is damaged, or whose data key is
-    missing, does not stop the others; the exit code is then 1."""
+    """Writes and lists each object of an archive. A file, object or data key that is damaged or
+    missing does not stop the others; the exit code is then 1."""
     archive = Archive(folder, keys["data_keys"])
-    for warning in sorted(archive.warnings):
-        print(warning, file=sys.stderr)
+    for finding in sorted(archive.warnings | archive.problems):
+        print(finding, file=sys.stderr)
 
-    all_opened = not archive.is_damaged
+    all_opened = not archive.problems
     pathlib.Path(out).mkdir(parents=True, exist_ok=True)
     for archived in archive.objects:
         object_id = archived.object_id.hex()
@@ -459,6 +585,7 @@ def open_archive(keys, folder, out):
             context, plain, complete = archived.open(archive.data_key_for)
         except REFUSED:
             print(json.dumps({"object_id": object_id, "opened": False}))
+            print(f"object {object_id} is damaged or unfinished, or has no key", file=sys.stderr)
             all_opened = False
             continue
         (pathlib.Path(out) / object_id).write_bytes(plain)
@@ -502,3 +629,5 @@ if __name__ == "__main__":
         main(sys.argv[1:])
     except REFUSED as error:
         raise SystemExit("OPEN_FAILED") from error
+    except OSError as error:
+        raise SystemExit(str(error)) from error
