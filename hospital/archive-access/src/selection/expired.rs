@@ -1,10 +1,12 @@
 //! What retention has deleted of a selection, by the archive's records of deletions.
 
+use std::collections::BTreeMap;
+
 use archive::reader::{Archive, Query};
 use common::error::Error;
 use common::local_time::local;
 use common::text::first_of;
-use envelope::segment::Summary;
+use envelope::segment::{Deletion, Summary};
 use sys::terminal::visible_value;
 
 use crate::tallies::Tallies;
@@ -14,13 +16,23 @@ use crate::tallies::Tallies;
 pub struct Expired(pub(crate) Tallies);
 
 impl Expired {
-    /// Only the device and the beginning of the period select: labels are deleted too, and an
-    /// object can be older than its segment.
+    /// Only the device and the period select, since labels are deleted too.
     pub fn read(archives: &[Archive], query: &Query) -> Result<Self, Error> {
         let mut expired = Self::default();
         for archive in archives {
+            let mut beginnings = Beginnings::default();
+            if query.period.is_some() {
+                // A segment can be deleted before its predecessor, so this takes its own pass.
+                for deletion in archive.deletions()? {
+                    beginnings.add(&deletion?);
+                }
+            }
+
             for deletion in archive.deletions()? {
-                expired.add(&deletion?.summary, query);
+                let deletion = deletion?;
+                if !beginnings.is_after_period(&deletion, query) {
+                    expired.add(&deletion.summary, query);
+                }
             }
         }
         Ok(expired)
@@ -62,7 +74,36 @@ impl Expired {
     }
 }
 
+/// When deleted segments were begun, by their numbers. An export's records do not have that time.
+#[derive(Default)]
+struct Beginnings(BTreeMap<u64, u64>);
+
+impl Beginnings {
+    fn add(&mut self, deletion: &Deletion) {
+        if deletion.summary.segment_bytes > 0 {
+            self.0.insert(deletion.sequence, deletion.summary.begun_ms);
+        }
+    }
+
+    /// Whether all objects of a deleted segment are known to be later than the period.
+    ///
+    /// An object is older than its segment if it has waited for a disk that failed. So a segment
+    /// counts from the beginning of its predecessor, as it does for the archive's reader.
+    fn is_after_period(&self, deletion: &Deletion, query: &Query) -> bool {
+        let begun_ms = |sequence: u64| self.0.get(&sequence).copied().unwrap_or(0);
+        let earliest_ms = begun_ms(deletion.sequence.saturating_sub(1))
+            .min(begun_ms(deletion.sequence))
+            .min(deletion.summary.last_ms)
+            .saturating_sub(WRITE_DELAY_MS);
+        let period = query.period.as_ref();
+        period.is_some_and(|it| it.end <= earliest_ms)
+    }
+}
+
 const DEVICES_NAMED_MAX: usize = 5;
+
+/// Longer than an object waits for its data key and its label. The archive's reader allows as much.
+const WRITE_DELAY_MS: u64 = 60_000;
 
 #[cfg(test)]
 mod tests {
@@ -106,5 +147,64 @@ mod tests {
                 assert!(sentence.is_none_or(|it| !it.contains("ct-1")));
             }
         }
+    }
+
+    const HOUR_MS: u64 = 3_600_000;
+
+    /// Of a segment that was written for an hour.
+    fn deletion(sequence: u64, begun_hour: u64) -> Deletion {
+        let summary = Summary {
+            segment_id: SegmentId::from_bytes([1; 16]),
+            segment_bytes: 900,
+            begun_ms: begun_hour * HOUR_MS,
+            last_ms: (begun_hour + 1) * HOUR_MS,
+            root: [0; 32],
+            devices: Vec::new(),
+            open: Vec::new(),
+        };
+        Deletion {
+            sequence,
+            deleted_ms: 99 * HOUR_MS,
+            summary,
+        }
+    }
+
+    /// Whether `deleted` counts for a period, if `other` was deleted after it.
+    fn is_reached(deleted: &Deletion, other: &Deletion, end_ms: u64) -> bool {
+        let mut beginnings = Beginnings::default();
+        beginnings.add(deleted);
+        beginnings.add(other);
+
+        let mut query = Query::default();
+        query.period = Some(0..end_ms);
+        !beginnings.is_after_period(deleted, &query)
+    }
+
+    #[test]
+    fn a_deletion_counts_from_the_beginning_of_its_predecessor() {
+        let deleted = deletion(2, 11);
+        let predecessor = deletion(1, 10);
+        let earliest_ms = 10 * HOUR_MS - WRITE_DELAY_MS;
+
+        assert!(!is_reached(&deleted, &predecessor, earliest_ms));
+        assert!(is_reached(&deleted, &predecessor, earliest_ms + 1));
+    }
+
+    #[test]
+    fn a_deletion_counts_if_its_objects_may_be_older() {
+        let deleted = deletion(3, 11);
+        let predecessor = deletion(2, 10);
+        let end_ms = 9 * HOUR_MS;
+        assert!(!is_reached(&deleted, &predecessor, end_ms));
+
+        let no_predecessor = deletion(1, 10);
+        assert!(is_reached(&deleted, &no_predecessor, end_ms));
+
+        let with_clock_set_back = deletion(3, 8);
+        assert!(is_reached(&with_clock_set_back, &predecessor, end_ms));
+
+        let mut of_export = deleted;
+        of_export.summary.segment_bytes = 0;
+        assert!(is_reached(&of_export, &predecessor, end_ms));
     }
 }
