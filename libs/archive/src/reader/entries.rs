@@ -9,8 +9,10 @@ use envelope::segment::{Item, Series, segment_name};
 
 use super::deletions::Deleted;
 use super::end::{check_end, hole};
+use super::incomplete::check_complete;
 use super::item_reader::Step;
 use super::location::{ArchiveLocation, is_unanswered};
+use super::numbers::SegmentNumbers;
 use super::object::EntryPosition;
 use super::query::Query;
 use super::runs::RunFault;
@@ -28,6 +30,10 @@ pub(super) struct EntryIterator {
     /// begin, and a walk for each of them must not list a folder of thousands of files.
     left: Option<VecDeque<u64>>,
     segment: Option<SegmentWalk>,
+    /// Empty in a walk that begins within a series.
+    numbers: Arc<SegmentNumbers>,
+    /// Whether the next step is to report an incomplete export. One walk does that for all series.
+    checks_completeness: bool,
     /// The number that the next segment must have.
     expected: u64,
     /// Read at the latest when a segment is missing.
@@ -69,6 +75,8 @@ impl EntryIterator {
             let checks_end = snapshot.is_none() || listing.segments.is_empty();
             walks.push(Self {
                 left: Some(left),
+                numbers: Arc::clone(&listing.numbers),
+                checks_completeness: walks.is_empty(),
                 deleted: listing.deleted.clone(),
                 outside: query.segments_outside(files, &listing.segments)?,
                 listing: checks_end.then_some(listing),
@@ -116,6 +124,8 @@ impl EntryIterator {
             depth,
             left: None,
             segment: None,
+            numbers: Arc::default(),
+            checks_completeness: false,
             expected: sequence,
             deleted: None,
             passed_deleted: false,
@@ -152,6 +162,10 @@ impl EntryIterator {
     ///
     /// An error names what cannot be read; the next step continues behind it.
     pub(super) fn step(&mut self) -> Result<Option<EntryPosition>> {
+        if std::mem::take(&mut self.checks_completeness) {
+            check_complete(&self.files)?;
+        }
+
         loop {
             let Some(segment) = &mut self.segment else {
                 if !self.open_next()? {
@@ -315,7 +329,7 @@ impl EntryIterator {
         }
 
         let device = self.device.as_deref().filter(|_| !self.follows_objects);
-        match SegmentWalk::open(&self.files, sequence, self.depth, device) {
+        match SegmentWalk::open(&self.files, &self.numbers, sequence, self.depth, device) {
             Ok(segment) => self.segment = segment,
             // The gateway may have deleted it since the folder was listed.
             Err(error) if matches!(self.files.has_segment(sequence), Ok(false)) => {

@@ -13,6 +13,7 @@ use envelope::segment::{Entry, Fragment, Item, RunRecord, SideCarKey, side_car_n
 use super::Archive;
 use super::entries::EntryIterator;
 use super::export_files::{SeriesCopy, create_partial_folder, unwritable};
+use super::incomplete::mark_incomplete;
 use super::location::is_unanswered;
 use super::object::{EntryPosition, Filter};
 use super::query::{Matcher, Query};
@@ -148,6 +149,9 @@ impl Archive {
             export.run(walk)?;
         }
 
+        if exported.damaged > 0 {
+            mark_incomplete(to)?;
+        }
         sys::file::sync_dir(to).map_err(|error| unwritable(to, error))?;
         Ok(exported)
     }

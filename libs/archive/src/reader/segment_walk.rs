@@ -8,6 +8,7 @@ use envelope::segment::{Entry, IndexBuilder, Item, MerkleRoot, SegmentFormat, in
 use super::index::{Index, IndexEntries};
 use super::item_reader::{ItemReader, Step};
 use super::location::{ArchiveLocation, unreadable};
+use super::numbers::SegmentNumbers;
 use super::object::EntryPosition;
 use super::runs::{RunFault, RunOrder};
 use super::verify_index::check_index;
@@ -51,6 +52,7 @@ impl SegmentWalk {
     /// Starts at the first entry; `None` if the index shows that there is nothing of `device`.
     pub(super) fn open(
         files: &ArchiveLocation,
+        numbers: &SegmentNumbers,
         sequence: u64,
         depth: Depth,
         device: Option<&str>,
@@ -59,6 +61,8 @@ impl SegmentWalk {
         if matches!(depth, Depth::Gaps | Depth::Fragments | Depth::Outline)
             && let Ok(Some(index)) = Index::of(files, sequence)
         {
+            numbers.check(files, sequence, index.summary().segment_id)?;
+
             let shares = &index.summary().devices;
             if device.is_some_and(|device| shares.iter().all(|it| it.device != device)) {
                 return Ok(None);
@@ -73,6 +77,8 @@ impl SegmentWalk {
         }
 
         let reader = files.open_segment(sequence)?;
+        numbers.check(files, sequence, reader.header().segment_id)?;
+
         let has_runs = reader.format() != SegmentFormat::V1;
         let builder = || IndexBuilder::with_format(reader.header(), reader.format(), None);
         let verification = (depth == Depth::Verification).then(builder).map(Box::new);

@@ -8,6 +8,7 @@ use envelope::segment::Summary;
 use super::Archive;
 use super::deletions::was_deleted;
 use super::end::{check_end, hole};
+use super::incomplete::check_complete;
 use super::index::Index;
 use super::scan::{survey_of, survey_of_newest};
 use super::series::SeriesListing;
@@ -57,15 +58,15 @@ impl Archive {
         Ok(self.stats_and_damage()?.0)
     }
 
-    /// As [`stats`](Self::stats), and why they count too little, if a closed segment is missing or
-    /// cut, or a segment that was read is damaged.
+    /// As [`stats`](Self::stats), and why they count too little, if a closed segment is missing,
+    /// cut or under another's name, a segment that was read is damaged, or an export is incomplete.
     ///
     /// # Errors
     ///
     /// As `stats`.
     pub fn stats_and_damage(&self) -> Result<(Stats, Option<Error>)> {
         let mut stats = Stats::default();
-        let mut damage = None;
+        let mut damage = check_complete(&self.files).err();
         for listing in SeriesListing::all(&self.files)? {
             damage = damage.or(self.count_series(&listing, &mut stats)?);
         }
@@ -88,6 +89,14 @@ impl Archive {
                 Err(_) if was_deleted(&self.files, sequence)? => continue,
                 Err(error) => return Err(error),
             };
+            let placed = listing
+                .numbers
+                .check(&self.files, sequence, summary.segment_id);
+            if let Err(error) = placed {
+                damage.get_or_insert(error);
+                continue;
+            }
+
             if let Some(at) = damaged_at {
                 damage.get_or_insert(self.files.damaged_segment(sequence, at));
             }

@@ -7,15 +7,31 @@ use common::time::MINUTE_MS;
 use envelope::id::{DataKeyId, FlowId, ObjectId, SegmentId};
 use envelope::object::Prologue;
 use envelope::segment::{
-    Entry, Fragment, SegmentHeader, SideCar, Trailer, append, segment_name, side_car_name,
+    Entry, Fragment, SegmentHeader, SideCar, SideCarKey, Trailer, append, segment_name,
+    side_car_name,
 };
 
 use super::*;
 use crate::reader::{Archive, scan};
 
+/// The data key of all objects. Nothing is opened with it.
+fn data_key() -> SideCarKey {
+    let data_key_id = DataKeyId::from_bytes([7; 16]);
+    let mut context = EncryptionContext::new();
+    context
+        .insert_reserved(reserved::DATA_KEY, data_key_id.to_string())
+        .unwrap();
+
+    SideCarKey {
+        data_key_id,
+        wrapped: vec![0; 100],
+        context,
+    }
+}
+
 /// An object whose id is its minute; without `ended` it continues in another entry.
 fn begin(device: &str, minute: u64, ended: bool) -> Vec<u8> {
-    let data_key_id = DataKeyId::random();
+    let data_key_id = data_key().data_key_id;
     let mut context = EncryptionContext::new();
     for (key, value) in [
         (reserved::DATA_KEY, data_key_id.to_string()),
@@ -66,7 +82,7 @@ fn archive(dir: &Path, segments: &[(u64, Vec<Vec<u8>>)]) -> Archive {
         fs::write(dir.join(segment_name(sequence)), bytes).unwrap();
         let side_car = SideCar {
             segment_id: header.segment_id,
-            keys: Vec::new(),
+            keys: vec![data_key()],
         };
         fs::write(dir.join(side_car_name(sequence)), side_car.encode()).unwrap();
         if sequence < segments.len() as u64 {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::{fmt, fs, io};
 
 use common::time::HOUR_MS;
-use envelope::segment::{Deletion, SegmentFormat, segment_name};
+use envelope::segment::{Deletion, SegmentFormat, index_name, segment_name, side_car_name};
 
-use super::fixture::{Draft, Folder, IMAGES, V2, times, verified};
+use super::fixture::{Draft, Folder, IMAGES, Kms, V2, get, payload, times, verified};
 use crate::reader::{
     Archive, DELETIONS, Filter, Part, Query, Store, Tally, scan, segments_in, stored_name,
 };
@@ -267,4 +267,58 @@ impl Store for FolderStore {
             file_bytes: whole.len() as u64,
         })
     }
+}
+
+/// Three closed segments with one message each, at 10, 20 and 30 ms.
+fn three_segments() -> Folder {
+    let folder = Folder::new();
+    for sequence in 1..=3 {
+        folder.close(sequence, &Draft::of_records("mon-1", &[10 * sequence]));
+    }
+    folder
+}
+
+#[tokio::test]
+async fn a_segment_under_another_name_is_reported_and_not_read_twice() {
+    for (wrong_sequence, expected) in [
+        (2, vec![10, 30]),
+        (4, vec![10, 20, 30]),
+        (IMAGES, vec![10, 20, 30]),
+    ] {
+        let folder = three_segments();
+        for name in [segment_name, side_car_name, index_name] {
+            fs::copy(folder.path(&name(1)), folder.path(&name(wrong_sequence))).unwrap();
+        }
+
+        let archive = folder.archive();
+        assert_eq!(times(&archive, Query::default()), (expected, 1));
+        assert_all_report(&archive, &format!("has the content of {}", segment_name(1)));
+
+        let kms = Kms::default();
+        let (structure, _) = archive.verify_all(&kms, |_, _| false).await.unwrap();
+        assert!(!structure.is_sound(), "{structure:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_export_of_a_damaged_archive_tells_its_readers() {
+    let folder = three_segments();
+    folder.remove(2);
+    let to = folder.path("copy");
+    folder.archive().export(&Filter::default(), &to).unwrap();
+
+    let copy = Archive::open(&to).unwrap();
+    assert_eq!(times(&copy, Query::default()), (vec![10, 30], 1));
+    assert_all_report(&copy, "exported from a damaged archive");
+
+    let kms = Kms::default();
+    let (structure, _) = copy.verify_all(&kms, |_, _| false).await.unwrap();
+    assert!(!structure.is_sound(), "{structure:?}");
+
+    let first = copy.query(Query::default()).unwrap().flatten().next();
+    let opened = get(&copy, first.unwrap().object_id).await;
+    assert_eq!(opened.unwrap(), payload(10));
+
+    fs::remove_file(to.join("incomplete")).unwrap();
+    assert_eq!(verified(&copy).await, 2);
 }
