@@ -26,6 +26,15 @@ pub(super) struct Job {
     failed: u64,
     failing: u64,
     reason: Option<Reason>,
+    /// Its stage when all side-cars were checked last; none before the first time.
+    checked_at: Option<Stage>,
+}
+
+/// Whether a job has more to do at this gateway.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Running,
+    Done,
 }
 
 impl Job {
@@ -39,6 +48,7 @@ impl Job {
             failed: 0,
             failing: 0,
             reason: None,
+            checked_at: None,
         }
     }
 
@@ -59,6 +69,25 @@ impl Job {
             *self.clear_since.get_or_insert(now)
         };
         self.settled = !holds_older && now.saturating_duration_since(clear_since) >= settle;
+    }
+
+    /// Whether all side-cars must be checked before the next report: the job's first one, and the
+    /// one after which an older version may be destroyed, must not rest on memory alone.
+    pub(super) fn needs_full_check(&self, left: RemainingKeys) -> bool {
+        self.checked_at != Some(self.stage(left))
+    }
+
+    pub(super) fn note_full_check(&mut self, left: RemainingKeys) {
+        self.checked_at = Some(self.stage(left));
+    }
+
+    fn stage(&self, left: RemainingKeys) -> Stage {
+        let progress = self.progress(left, None);
+        if progress.left == 0 && !progress.leased {
+            Stage::Done
+        } else {
+            Stage::Running
+        }
     }
 
     /// How many data keys are moved before their side-car is replaced.

@@ -1,5 +1,6 @@
-//! The key versions in the archive's side-cars: closed ones are read once and counted, open ones
-//! are read at each check. Only their numbers and the counts stay in memory.
+//! The key versions in the archive's side-cars: closed ones are counted once, and again if
+//! somebody else changes one; open ones are read at each check. Only their numbers, fingerprints
+//! and the counts stay in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,11 +11,11 @@ use envelope::id::{KeyId, KeyVersion};
 use envelope::segment::{SideCar, side_car_name};
 
 use super::counts::{self, Counts};
-use super::limits::{RANGES_MAX, RECOUNT};
+use super::fingerprint::Fingerprint;
+use super::limits::{CHECKS_MAX, RANGES_MAX, RECOUNT};
 use super::losses::{self, FileNames};
 use super::stored_keys::StoredKeys;
 use crate::kms::CensusRange;
-use crate::reader::read_side_car;
 use crate::writer::SegmentFolder;
 
 pub(super) struct WrappedKeyIndex {
@@ -25,8 +26,13 @@ pub(super) struct WrappedKeyIndex {
     listed: Arc<BTreeSet<u64>>,
     listed_of: Option<SystemTime>,
     /// Segments that the archive writes no more, and were counted.
-    closed: BTreeSet<u64>,
+    closed: BTreeMap<u64, Fingerprint>,
     in_closed: Counts,
+    /// The closed side-car that is next compared with its fingerprint, and how many are in a check.
+    next_check: u64,
+    pub(super) checks_max: usize,
+    /// Whether all of them must be compared before the counts are whole again.
+    needs_full_check: bool,
     /// Of the segments that are written.
     in_open: Counts,
     /// None without a store.
@@ -64,8 +70,11 @@ impl WrappedKeyIndex {
             segments,
             listed: Arc::default(),
             listed_of: None,
-            closed: BTreeSet::new(),
+            closed: BTreeMap::new(),
             in_closed: Counts::new(),
+            next_check: 0,
+            checks_max: CHECKS_MAX,
+            needs_full_check: false,
             in_open: Counts::new(),
             stored: None,
             in_store: Counts::new(),
@@ -98,12 +107,19 @@ impl WrappedKeyIndex {
 
     /// The closed side-cars from this one on.
     pub(super) fn closed_from(&self, sequence: u64) -> Option<u64> {
-        self.closed.range(sequence..).next().copied()
+        self.closed.range(sequence..).next().map(|(next, _)| *next)
     }
 
-    /// Reads new side-cars. `again` is when damaged ones are read next; `stops` ends it early. The
-    /// data keys of deleted segments leave the counts at once where they are to be `exact`, else
-    /// within [`RECOUNT`]: for that everything is read again.
+    /// Makes the next refresh check all side-cars, and not only a part of them.
+    pub(super) fn request_full_check(&mut self, now: Instant) {
+        self.needs_full_check = true;
+        self.next_check = 0;
+        self.retry_damaged(now);
+    }
+
+    /// Reads new side-cars, and checks a part of the others. `again` is when damaged ones are read
+    /// next; `stops` ends it early. The data keys of deleted segments leave the counts at once
+    /// where they are to be `exact`, else within [`RECOUNT`]: for that everything is read again.
     ///
     /// # Errors
     /// What the file system answers; what is known then is not the whole.
@@ -133,22 +149,22 @@ impl WrappedKeyIndex {
             self.next_comparison = Some(again);
         }
 
-        if !self.closed.is_subset(&there) {
-            self.closed.retain(|sequence| there.contains(sequence));
-            self.stale_since.get_or_insert(now);
+        if there != before {
+            self.forget_deleted(&there, now);
         }
         let is_due = |since: &mut Instant| exact || now >= *since + RECOUNT;
         if self.stale_since.take_if(is_due).is_some() {
-            self.closed.clear();
-            self.in_closed.clear();
+            self.forget_closed(now);
         }
+        self.check_closed(&segments, now, &stops)?;
+
         self.damaged.retain(|sequence, _| there.contains(sequence));
         self.in_open.clear();
         for sequence in there.iter().copied() {
             if stops() {
                 return Ok(());
             }
-            let is_checked = self.closed.contains(&sequence)
+            let is_checked = self.closed.contains_key(&sequence)
                 || self.damaged.get(&sequence).is_some_and(|next| *next > now);
             if is_checked {
                 continue;
@@ -170,6 +186,81 @@ impl WrappedKeyIndex {
         Ok(())
     }
 
+    fn forget_deleted(&mut self, there: &BTreeSet<u64>, now: Instant) {
+        let before = self.closed.len();
+        self.closed.retain(|sequence, _| there.contains(sequence));
+        if self.closed.len() < before {
+            self.stale_since.get_or_insert(now);
+        }
+    }
+
+    /// Has everything read again: the former content of a side-car cannot be subtracted.
+    fn forget_closed(&mut self, now: Instant) {
+        self.closed.clear();
+        self.in_closed.clear();
+        self.stale_since = None;
+        self.whole = false;
+        self.retry_damaged(now);
+    }
+
+    fn retry_damaged(&mut self, now: Instant) {
+        for next in self.damaged.values_mut() {
+            *next = now;
+        }
+    }
+
+    /// Compares the next closed side-cars with their fingerprints.
+    fn check_closed(
+        &mut self,
+        segments: &SegmentFolder,
+        now: Instant,
+        stops: &impl Fn() -> bool,
+    ) -> io::Result<()> {
+        let most = if self.needs_full_check {
+            usize::MAX
+        } else {
+            self.checks_max
+        };
+        let long_ago = long_ago();
+
+        let mut changed = None;
+        for (sequence, fingerprint) in self.closed.range_mut(self.next_check..).take(most) {
+            if stops() {
+                return Ok(());
+            }
+            // After an error the next check begins with the same file, so nothing is reported. The
+            // side-car of a segment that was just deleted is no change.
+            let path = segments.dir().join(side_car_name(*sequence));
+            if !fingerprint.confirm(&path, long_ago)? && segments.has(*sequence)? {
+                changed = Some(*sequence);
+                break;
+            }
+            self.next_check = sequence + 1;
+        }
+
+        if let Some(sequence) = changed {
+            self.note_change(sequence, now);
+        }
+        if self.closed_from(self.next_check).is_none() {
+            self.next_check = 0;
+            self.needs_full_check = false;
+        }
+        Ok(())
+    }
+
+    /// Whether a closed side-car that was just read has what was counted of it.
+    pub(super) fn is_counted(&self, sequence: u64, side_car: &SideCar) -> bool {
+        let fingerprint = self.closed.get(&sequence);
+        fingerprint.is_some_and(|it| it.matches(side_car))
+    }
+
+    /// Notes that somebody else has changed a closed side-car.
+    pub(super) fn note_change(&mut self, sequence: u64, now: Instant) {
+        let file = side_car_name(sequence);
+        tracing::warn!(sequence, %file, "a side-car has changed; all data keys are counted again");
+        self.forget_closed(now);
+    }
+
     fn publish_losses(&mut self, segments: &SegmentFolder) {
         let mut lost = self.missing.clone();
         lost.extend(self.damaged.keys().copied().map(side_car_name));
@@ -184,7 +275,7 @@ impl WrappedKeyIndex {
         let changed = changed.ok();
         if changed.is_none() || changed != self.listed_of {
             // Right after a change the next one may bear the same time.
-            let long_ago = UNIX_EPOCH + Duration::from_millis(sys::clock::wall_ms()) - TIMES_DIFFER;
+            let long_ago = long_ago();
             self.listed_of = None;
             self.listed = Arc::new(segments.all()?.into_iter().collect());
             self.listed_of = changed.filter(|changed| *changed < long_ago);
@@ -200,7 +291,7 @@ impl WrappedKeyIndex {
         again: Instant,
     ) -> io::Result<()> {
         let path = segments.dir().join(side_car_name(sequence));
-        let Some(side_car) = read_side_car(&path)? else {
+        let Some((side_car, fingerprint)) = Fingerprint::read(&path, long_ago())? else {
             self.note_damage(sequence, again);
             return Ok(());
         };
@@ -220,7 +311,7 @@ impl WrappedKeyIndex {
             self.note_damage(sequence, again)
         }
         if is_closed {
-            self.closed.insert(sequence);
+            self.closed.insert(sequence, fingerprint);
         }
         Ok(())
     }
@@ -237,7 +328,7 @@ impl WrappedKeyIndex {
         }
 
         // Its former content is in the counts, and cannot be subtracted any more.
-        if self.closed.remove(&sequence) {
+        if self.closed.remove(&sequence).is_some() {
             self.stale_since.get_or_insert(again);
         }
     }
@@ -258,6 +349,7 @@ impl WrappedKeyIndex {
     pub(super) fn replaced(&mut self, sequence: u64, before: &SideCar, after: &SideCar) {
         counts::subtract(before, &mut self.in_closed);
         counts::add(after, &mut self.in_closed);
+        self.closed.insert(sequence, Fingerprint::of(after));
 
         if self.stored.is_some()
             && let Some(segments) = &self.segments
@@ -320,5 +412,10 @@ impl WrappedKeyIndex {
     }
 }
 
-/// Two changes of a folder that are so far apart have different times on every file system.
+/// A file or folder that changed last before this time gets another time with its next change.
+fn long_ago() -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(sys::clock::wall_ms()) - TIMES_DIFFER
+}
+
+/// Two changes that are so far apart have different times on every file system.
 const TIMES_DIFFER: Duration = Duration::from_secs(3);

@@ -26,6 +26,10 @@ pub(super) const REFUSED_MAX: usize = 16_384;
 /// hour, and there may be many thousands of side-cars to read.
 pub(super) const RECOUNT: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// Closed side-cars that one check compares with what was counted, each by one `stat`. While no job
+/// runs, a round over 400 000 takes about five minutes.
+pub(super) const CHECKS_MAX: usize = 4_096;
+
 /// How long to wait for what.
 #[derive(Clone, Debug)]
 pub(super) struct RetryDelays {

@@ -12,6 +12,7 @@
 //! by itself after a restart.
 
 pub(crate) mod counts;
+mod fingerprint;
 mod job;
 mod key_index;
 mod limits;

@@ -112,6 +112,32 @@ impl<K: Kms> RewrapWorker<K> {
             let holds_older = is_stalled || self.kms.holds_older(key_id, target);
             job.note_leases(holds_older, now, self.delays.settle);
         }
+
+        self.count(now);
+        let needs_check = |job: &Job| job.needs_full_check(self.left(job));
+        if self.key_index.is_whole() && self.jobs.values().any(needs_check) {
+            self.check_all(now);
+        }
+        metrics::damaged(self.key_index.damaged());
+        self.report_census(now);
+    }
+
+    /// Checks that no side-car was changed by somebody else, and counts again if one was.
+    fn check_all(&mut self, now: Instant) {
+        self.key_index.request_full_check(now);
+        self.count(now);
+        if !self.key_index.is_whole() {
+            return;
+        }
+
+        for job in self.jobs.values_mut() {
+            let RunningRewrap { key_id, target, .. } = job.request;
+            let left = self.key_index.left(key_id, target, &job.lost);
+            job.note_full_check(left);
+        }
+    }
+
+    fn count(&mut self, now: Instant) {
         let kms = &self.kms;
         let stops = || kms.pause(Duration::ZERO);
         let again = now + self.delays.again;
@@ -126,8 +152,6 @@ impl<K: Kms> RewrapWorker<K> {
                 );
             }
         }
-        metrics::damaged(self.key_index.damaged());
-        self.report_census(now);
     }
 
     /// Sends what has changed, if anything has; gets the jobs that run.
@@ -313,6 +337,11 @@ impl<K: Kms> RewrapWorker<K> {
             self.key_index.note_damage(sequence, again);
             return Ok(false);
         };
+        if !self.key_index.is_counted(sequence, &before) {
+            let now = sys::clock::monotonic();
+            self.key_index.note_change(sequence, now);
+            return Ok(true);
+        }
         let Some(chosen) = self.choose(sequence, &before) else {
             return Ok(false);
         };

@@ -5,6 +5,7 @@ mod lost_files;
 mod moving;
 mod refusals;
 mod reporting;
+mod restored_files;
 mod series;
 mod store;
 

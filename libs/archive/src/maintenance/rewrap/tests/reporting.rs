@@ -83,16 +83,12 @@ fn deleted_data_keys_leave_the_census_at_once_only_while_a_job_runs() {
         key_index.left(KEY, KeyVersion(2), &[].into()).closed
     };
     assert_eq!(refresh(false, Duration::ZERO), 3);
-    // A side-car that is not read again is not missed.
-    let renamed = rig.path().join("aside");
-    std::fs::rename(rig.path().join(side_car_name(1)), &renamed).unwrap();
     let delete = |sequence| {
         std::fs::remove_file(rig.path().join(segment_name(sequence))).unwrap();
         std::fs::remove_file(rig.path().join(side_car_name(sequence))).unwrap();
     };
     delete(2);
     assert_eq!(refresh(false, Duration::from_secs(60)), 3);
-    std::fs::rename(&renamed, rig.path().join(side_car_name(1))).unwrap();
     assert_eq!(refresh(true, Duration::from_secs(61)), 2, "a job runs");
     delete(3);
     assert_eq!(refresh(false, Duration::from_secs(62)), 2);
