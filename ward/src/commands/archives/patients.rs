@@ -92,10 +92,17 @@ pub(super) async fn run(
     if count.is_complete {
         return Ok(());
     }
-    Err(match unopened(&count.shortfall) {
-        Some(failure) => failure.of(INCOMPLETE),
-        None => Failure::new(Reason::CHECK_FAILED, INCOMPLETE).and("there may be more patients"),
-    })
+    if let Some(failure) = unopened(&count.shortfall) {
+        return Err(failure.of(INCOMPLETE));
+    }
+
+    let is_number_known = count.patients_max.is_some() && count.patients_max == count.patients;
+    let consequence = if is_number_known {
+        "not every patient has an identifier of their own"
+    } else {
+        "there may be more patients"
+    };
+    Err(Failure::new(Reason::CHECK_FAILED, INCOMPLETE).and(consequence))
 }
 
 async fn devices(
