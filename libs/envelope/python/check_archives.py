@@ -99,6 +99,7 @@ def damaged_folders() -> list[tuple[Files | None, int, str]]:
         (export | {name(1): changed(SEGMENT, 0)}, 1, f"{name(1)} has no header"),
         (export | {name(1): changed(SEGMENT, 8)}, 2, "different ids"),
         (export | {name(2): b""}, 1, f"{name(2)} has no header"),
+        (export | {"incomplete": b""}, 2, "exported from a damaged archive"),
         (segments(2), 1, f"{name(1)} is missing"),
         (segments(2) | torn_deletion, 1, f"{name(1)} is missing"),
         (segments(1, 5) | deletions(2), 2, f"{name(3)} to {name(4)} are missing"),

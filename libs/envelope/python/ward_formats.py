@@ -475,6 +475,8 @@ class Archive:
         present = numbered(names, "seg")
         if not present:
             self.problems.add(f"{folder} has no segments")
+        if "incomplete" in names:
+            self.problems.add("this was exported from a damaged archive: messages may be missing")
 
         # Only a gateway's archive has a ledger. All segments of an export are finished.
         is_live = "ledger" in names
