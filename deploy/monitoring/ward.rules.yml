@@ -332,7 +332,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Expired segments cannot be deleted; the log has the reason."
+          summary: "Expired segments cannot be deleted, or a segment is damaged; the log has the reason."
       - alert: WardArchiveUploadFailing
         expr: ward_archive_store_failing > 0
         for: 10m

@@ -194,6 +194,7 @@ impl ArchiveWriter {
             open: destination.open.clone(),
             format: Arc::new(Mutex::new(settings.format)),
             damage: Arc::default(),
+            damaged_segment: Arc::default(),
             ledger_check: Arc::default(),
             archived_devices: Arc::default(),
             rewrapped: Arc::default(),

@@ -15,7 +15,7 @@ use common::known_store::KnownStore;
 
 use common::ids::DeviceId;
 use common::status::Status;
-use envelope::segment::{SegmentFormat, Summary};
+use envelope::segment::{SegmentFormat, Summary, segment_name};
 
 use super::backpressure::Backpressure;
 use super::open_segments::{OpenSegments, SharedOpenSegments};
@@ -31,7 +31,10 @@ pub struct SegmentFolder {
     pub(super) format: Arc<Mutex<SegmentFormat>>,
     pub(super) known: Option<KnownStore>,
     pub(super) fault: Arc<ArcSwapOption<String>>,
+    /// The lost files that the rewrap job has found.
     pub(super) damage: Arc<ArcSwapOption<String>>,
+    /// The first damaged segment that the retention job has found.
+    pub(super) damaged_segment: Arc<ArcSwapOption<u64>>,
     /// The anchor job's last result, and its time.
     pub(super) ledger_check: Arc<ArcSwapOption<(Status, Instant)>>,
     pub(super) awaits_space: Arc<AtomicBool>,
@@ -55,10 +58,24 @@ impl SegmentFolder {
         self.fault.load_full()
     }
 
-    /// Which files the archive has lost, with what to do. It is written all the same.
+    /// Which files of the archive are lost or damaged, with what to do. It is written all the same.
     #[must_use]
     pub fn damage(&self) -> Option<Arc<String>> {
-        self.damage.load_full()
+        // Lost files come first, because they can hide data keys.
+        if let Some(sentence) = self.damage.load_full() {
+            return Some(sentence);
+        }
+
+        let name = segment_name(*self.damaged_segment.load_full()?);
+        let sentence = format!(
+            "the archive's segment {name} is damaged, and expires late or never: restore it from a \
+             copy"
+        );
+        Some(Arc::new(sentence))
+    }
+
+    pub(crate) fn set_damaged_segment(&self, sequence: Option<u64>) {
+        self.damaged_segment.store(sequence.map(Arc::new));
     }
 
     pub(crate) fn set_damage(&self, sentence: Option<String>) {

@@ -37,9 +37,10 @@ impl DamagedSegments {
         self.0.remove(&sequence);
     }
 
-    /// Whether the archive has one of them. The rewrap job reports segments that are missing.
-    pub(super) fn is_any_present(&self) -> bool {
-        self.0.values().any(|segment| segment.is_present)
+    /// The first that the archive has. The rewrap job reports segments that are missing.
+    pub(super) fn first_present(&self) -> Option<u64> {
+        let (sequence, _) = self.0.iter().find(|(_, segment)| segment.is_present)?;
+        Some(*sequence)
     }
 
     /// Returns whether one was replaced since it was read, and none has changed since the last

@@ -140,13 +140,15 @@ impl RetentionWorker {
         }
         self.reported.failing = result.is_err();
         metrics::failing(self.is_failing());
+        self.segments
+            .set_damaged_segment(self.damaged.first_present());
         result.unwrap_or(false)
     }
 
     /// Whether the last step has failed, or a segment is damaged. Such a segment may have data of
     /// any device, so it expires late or never.
     pub(super) fn is_failing(&self) -> bool {
-        self.reported.failing || self.damaged.is_any_present()
+        self.reported.failing || self.damaged.first_present().is_some()
     }
 
     /// Does one small step of maintenance on the archive's files, which are called segments. `open`

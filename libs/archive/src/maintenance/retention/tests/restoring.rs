@@ -49,11 +49,14 @@ fn a_damaged_or_unreadable_segment_is_reported_until_it_is_restored_and_then_exp
         let mut work = worker(&rig);
         run_twice(&mut work, 11);
         assert!(work.is_failing(), "{at}");
+        let damage = rig.running().segments().damage().unwrap();
+        assert!(damage.contains(".seg is damaged"), "{at}: {damage}");
         assert!(first_segment(&rig).exists());
 
         replace(&rig, &intact);
         run_twice(&mut work, 11);
         assert!(!work.is_failing(), "{at}");
+        assert_eq!(rig.running().segments().damage(), None, "{at}");
         assert_eq!(devices(&rig), ["ct-1", "mon-9"]);
         assert!(rig.reader().verify_structure().unwrap().is_sound());
     }
