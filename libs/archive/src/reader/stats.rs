@@ -89,10 +89,10 @@ impl Archive {
                 Err(_) if was_deleted(&self.files, sequence)? => continue,
                 Err(error) => return Err(error),
             };
-            let placed = listing
+            let numbered = listing
                 .numbers
                 .check(&self.files, sequence, summary.segment_id);
-            if let Err(error) = placed {
+            if let Err(error) = numbered {
                 damage.get_or_insert(error);
                 continue;
             }
