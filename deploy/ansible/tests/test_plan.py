@@ -36,6 +36,8 @@ EMPTY: Table = {
     **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running", "mounted_share")),
     "has_collector_backups": False,
     "format": "deb",
+    "uid": "921",
+    "wanted_uid_owners": [],
     "version": "1",
     "settings": {},
     "enrolled": [],
@@ -48,6 +50,7 @@ CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SE
 OPTIONS: Table = {
     **dict.fromkeys(("archive_dir", "floating")),
     "version": "1",
+    "uid": 921,
     "keep_days": 30,
     "backup_share": "mounted",
     "backup_mount": "/mnt",
@@ -106,6 +109,18 @@ class Plans(unittest.TestCase):
         held = {**CORE, "is_held": True}
         self.assertFalse(plan_of("core-1", held)["problems"])
         self.assert_stops(plan_of("core-1", held, version="2"), "apt-mark unhold")
+
+    def test_a_uid_that_is_taken_stops_the_run(self) -> None:
+        taken = {**EMPTY, "uid": "", "wanted_uid_owners": ["the user zabbix"]}
+        self.assert_stops(plan_of("store", taken), "the user zabbix: set ward_uid")
+
+    def test_a_new_user_that_writes_to_the_share_needs_the_uid_of_the_others(self) -> None:
+        without_user = {**EMPTY, "uid": ""}
+        self.assertFalse(plan_of("store", without_user)["problems"])
+        self.assert_stops(plan_of("store", without_user, uid=922), "set ward_uid to 921")
+
+        self.assertFalse(plan_of("store", {**EMPTY, "uid": "922"}, uid=923)["problems"])
+        self.assertFalse(plan_of("core-1", without_user, uid=922, replace=["core-1"])["problems"])
 
     def test_broken_settings_are_named(self) -> None:
         self.assert_stops(plan_of("kms-1", {**NODE, "settings": {"node": "["}}), "node/node.toml")

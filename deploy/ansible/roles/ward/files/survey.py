@@ -29,7 +29,7 @@ EXPORTERS = ["prometheus-node-exporter", "node_exporter"]
 GATEWAY_FIELDS = ["id", "role", "group", "healthy", "heard_ms", "faults"]
 
 
-def main(share: str) -> None:
+def main(share: str, wanted_uid: str) -> None:
     configs = {name: STATE / name / f"{name}.toml" for name in ("node", "gateway", "collector")}
     settings = {name: path.read_text() for name, path in configs.items() if path.exists()}
 
@@ -41,6 +41,8 @@ def main(share: str) -> None:
     survey = {
         **package(),
         "is_held": output("dpkg-query", "-W", "-f=${db:Status-Want}", "ward") == "hold",
+        "uid": output("id", "--user", "ward"),
+        "wanted_uid_owners": owners_in_the_way(wanted_uid),
         "settings": settings,
         "enrolled": enrolled,
         "has_operator": (STATE / "node/operator").is_dir(),
@@ -74,6 +76,16 @@ def package() -> dict[str, str]:
 
     architecture = output("dpkg", "--print-architecture")
     return {"format": "deb", "architecture": architecture, "version": version}
+
+
+def owners_in_the_way(number: str) -> list[str]:
+    """The user and the group that have the id with which `ward` would be created."""
+    owners = []
+    for database, kind in (("passwd", "user"), ("group", "group")):
+        name = output("getent", database, number).partition(":")[0]
+        if name and not succeeds("getent", database, "ward"):
+            owners.append(f"the {kind} {name}")
+    return owners
 
 
 def is_unfinished_box(settings: str) -> bool:
@@ -151,4 +163,4 @@ def run(*command: str) -> subprocess.CompletedProcess[str]:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(sys.argv[1], sys.argv[2])

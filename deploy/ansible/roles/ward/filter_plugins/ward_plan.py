@@ -64,6 +64,7 @@ class Plan:
             yield f"{path} would hide the package's file: move it away."
         if self.found["is_held"] and self.found["version"] != options["version"]:
             yield "The package is held at its version: run `apt-mark unhold ward` on this host."
+        yield from self._user_problems()
 
         for service in self.found["settings"]:
             try:
@@ -84,6 +85,22 @@ class Plan:
             yield "Set ward_console_options: see docs/operate/playbook.md."
         if options["floating"] and self._is_new("gateway") and not options["group"]:
             yield "Give the edges of one floating address the same ward_group."
+
+    def _user_problems(self) -> Iterator[str]:
+        """What forbids creating the user `ward`. One that exists stays as it is."""
+        uid = str(self.options["uid"])
+        if owners := self.found["wanted_uid_owners"]:
+            yield f"The id {uid} is that of {' and '.join(owners)}: set ward_uid to a free one."
+
+        others = self.site["share_uids"]
+        is_new_writer = not self.found["uid"] and self.groups & {"nodes", "collector"}
+        if is_new_writer and others and uid not in others.values():
+            name, other_uid = next(iter(others.items()))
+            yield (
+                f"The user ward has the uid {other_uid} on {name}, and would get {uid} here. "
+                f"Both write to the backup share, so set ward_uid to {other_uid}. If the share "
+                "maps all uids to one, you can instead create the user ward on this host."
+            )
 
     def _has_other_share(self) -> bool:
         """A share that is not mounted gets the inventory's line from tasks/share.yml."""

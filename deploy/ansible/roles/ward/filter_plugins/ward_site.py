@@ -63,6 +63,7 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
         # A new host has not mounted the share yet, but the nodes have.
         "has_collector_backups": any(it["has_collector_backups"] for it in surveys.values()),
+        "share_uids": _share_uids(hosts, surveys),
         "node_addresses": _node_addresses(hosts, surveys),
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
     }
@@ -79,6 +80,15 @@ def _problems_of_new_cluster(surveys: Table, skipped: list[str], may_create: boo
     if skipped:
         return [f"A new cluster needs an answer of every host, also of {', '.join(skipped)}."]
     return []
+
+
+def _share_uids(hosts: Table, surveys: Table) -> dict[str, str]:
+    """The uid of `ward` on each host that has that user, and writes to the backup share."""
+    return {
+        name: survey["uid"]
+        for name, survey in surveys.items()
+        if survey["uid"] and {"nodes", "collector"} & set(hosts[name]["groups"])
+    }
 
 
 def _node_addresses(hosts: Table, surveys: Table) -> list[str]:

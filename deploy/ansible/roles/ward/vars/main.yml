@@ -20,6 +20,7 @@ ward_restart_problem: >-
 ward_options:
   name: "{{ inventory_hostname }}"
   version: "{{ ward_version }}"
+  uid: "{{ ward_uid | int }}"
   keep_days: "{{ ward_archive_keep_days }}"
   archive_dir: "{{ ward_archive_dir }}"
   backup_share: "{{ ward_backup_share }}"
