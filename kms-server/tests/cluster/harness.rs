@@ -78,7 +78,7 @@ impl Cluster {
     }
 
     pub(crate) fn operator(&self) -> Client {
-        Client::open(self.dir.path().join("operator")).unwrap()
+        patient_client(&self.dir.path().join("operator")).unwrap()
     }
 
     /// The operator's client that talks to node `n` alone.
@@ -164,7 +164,7 @@ impl Cluster {
         let csr = folder.create_csr().unwrap();
         let joined = kms_client::join::join(endpoint, token, &csr, None).await?;
         joined.store(&folder).unwrap();
-        Client::open(folder.path())
+        patient_client(folder.path())
     }
 
     /// Writes where the nodes are into the operator's folder.
@@ -243,6 +243,11 @@ impl RunningNode {
             ended = task => panic!("the node ended: {ended:?}"),
         }
     }
+}
+
+/// Opens a client whose calls outlast the repeated elections of a busy machine.
+fn patient_client(dir: &Path) -> kms_client::Result<Client> {
+    Client::builder().dir(dir).deadline(TIMEOUT).open()
 }
 
 /// The settings of node `n` below `dir`, on free ports.

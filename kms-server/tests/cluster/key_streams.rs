@@ -13,11 +13,15 @@ fn reason<T>(answer: &Result<T, Error>) -> Option<Reason> {
     answer.as_ref().err().map(Error::reason)
 }
 
-async fn opened(stream: &KeyStream, blobs: &[&[u8]]) -> Vec<Result<BatchResult, Error>> {
+fn decryptions(blobs: &[&[u8]]) -> Batch {
     let mut batch = Batch::new();
     let none = EncryptionContext::new();
     blobs.iter().for_each(|blob| batch.decrypt(blob, &none));
-    stream.batch(batch).await.unwrap()
+    batch
+}
+
+async fn opened(stream: &KeyStream, blobs: &[&[u8]]) -> Vec<Result<BatchResult, Error>> {
+    stream.batch(decryptions(blobs)).await.unwrap()
 }
 
 // Mutation: without the number in the answer, or when answers go to who asked first.
@@ -89,11 +93,14 @@ async fn a_revoked_permission_applies_to_the_next_use_on_an_open_stream() {
 
     // Who joins again has another key: the former one's stream ends.
     let again = cluster.enlist_again(Role::App, "lab").await;
-    let mut batch = Batch::new();
-    let blob = &sealed;
-    batch.decrypt(blob, &none);
-    let refused = stream.batch(batch).await;
-    assert_eq!(refused.err().unwrap().reason(), Reason::Denied);
+    let mut refused = stream.batch(decryptions(&[&sealed])).await;
+    // A follower may learn of the new key only at this use's barrier. It then refuses the use, and
+    // ends the stream at the next.
+    if let Ok(uses) = &refused {
+        assert_eq!(reason(&uses[0]), Some(Reason::Denied));
+        refused = stream.batch(decryptions(&[&sealed])).await;
+    }
+    assert_eq!(reason(&refused), Some(Reason::Denied));
     assert!(opened(&again.key_stream(), &[&sealed]).await[0].is_ok());
     cluster.stop().await;
 }

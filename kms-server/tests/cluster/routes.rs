@@ -409,8 +409,9 @@ async fn a_device_moves_only_together_with_its_routes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_list_of_several_pages_has_each_route_once() {
     let site = Site::new().await;
-    for first in [0, 250, 500] {
-        let large = (first..first + 250).map(|number| {
+    // In small changes, since a slow machine checks a large one for longer than a node permits.
+    for first in (0..750).step_by(50) {
+        let large = (first..first + 50).map(|number| {
             let mut route = route(&format!("pump-{number}"), 10_000 + number);
             route
                 .allow
