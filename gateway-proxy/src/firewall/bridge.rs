@@ -1,10 +1,22 @@
-//! What `firewall.json` says of a box's bridge.
+//! What `firewall.json` says of a box's bridge, and what the kernel says without that file.
+
+use std::path::Path;
 
 use common::released_text::route_errors::RouteFault;
 use serde::{Deserialize, Serialize};
 
 use super::rules::RuleSet;
 use crate::config::Inline;
+
+/// Whether the device's port is in no bridge, so that the box passes nothing. It stays so after a
+/// boot until the rules are loaded. `interfaces` is [`INTERFACES`], except in tests.
+pub(super) fn is_port_closed(interfaces: &Path, inline: &Inline) -> bool {
+    let port = interfaces.join(&inline.device_port);
+    port.exists() && !port.join("master").exists()
+}
+
+/// The gateway's systemd unit permits no netlink socket.
+pub(super) const INTERFACES: &str = "/sys/class/net";
 
 /// For which interfaces the rules are loaded, and what keeps them from working.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::ids::DeviceId;
@@ -12,7 +12,7 @@ use common::version::ProgramReport;
 use protocols::protocol::Protocol;
 use routes::EntryName;
 
-use super::bridge::{BridgeFault, DroppedTraffic};
+use super::bridge::{BridgeFault, DroppedTraffic, INTERFACES, is_port_closed};
 use super::loaded::{LoadedRules, has_routing, read_json};
 use super::rules::{Rule, RuleSet, Transport};
 use crate::config::{AllowedSources, Config, Entries, Inline, RoleConfig, Service};
@@ -38,6 +38,8 @@ pub(crate) struct RulesCheck<'a> {
     pub(crate) is_bridge_blocked: bool,
     /// Whether the host was just seen without its backstop.
     pub(crate) lacks_backstop: bool,
+    /// Whether a box has loaded no rules in this boot, and so has not connected its device.
+    is_port_closed: bool,
     /// The entries that the backstop had when it was last seen.
     backstopped: BTreeSet<&'a EntryName>,
 }
@@ -56,6 +58,8 @@ pub(crate) enum RulesFault {
     /// The same for all entries.
     AllDropped,
     Missing,
+    /// They are missing since a box's boot, so it passes none of its device's traffic.
+    PortClosed,
     Bridge(BridgeFault),
 }
 
@@ -80,8 +84,14 @@ impl RulesCheck<'_> {
             RulesFault::Unconfirmed
             | RulesFault::Unrecorded
             | RulesFault::MaybeDropped
-            | RulesFault::Missing => None,
+            | RulesFault::Missing
+            | RulesFault::PortClosed => None,
         }
+    }
+
+    /// The fault of a box that has no entry which could show it.
+    pub(crate) fn fault_without_entries(&self) -> Option<RulesFault> {
+        (self.is_port_closed && self.faults.is_empty()).then_some(RulesFault::PortClosed)
     }
 
     /// Whether the kernel may have this entry's rules all the same.
@@ -195,13 +205,23 @@ impl RequiredRules {
         if let Some(loaded) = self.loaded_in_this_boot() {
             return self.compare(&loaded, sys::clock::boottime());
         }
-        let fault = if has_routing() {
+        self.check_without_file(Path::new(INTERFACES))
+    }
+
+    fn check_without_file(&self, interfaces: &Path) -> RulesCheck<'_> {
+        let inline = self.inline.as_ref();
+        let is_port_closed = inline.is_some_and(|inline| is_port_closed(interfaces, inline));
+        let fault = if is_port_closed {
+            RulesFault::PortClosed
+        } else if has_routing() {
             RulesFault::Unrecorded
         } else {
             RulesFault::Missing
         };
+
         RulesCheck {
             faults: self.by_entry.keys().map(|name| (name, fault)).collect(),
+            is_port_closed,
             ..RulesCheck::default()
         }
     }
@@ -261,6 +281,7 @@ impl RequiredRules {
             status: Some(status),
             is_bridge_blocked: dropped.is_some_and(|dropped| dropped.bridged),
             lacks_backstop,
+            is_port_closed: false,
             backstopped: backstop.map(|it| self.covered_by(it)).unwrap_or_default(),
         }
     }
@@ -279,6 +300,9 @@ impl RequiredRules {
             ("", "passes", "waits", "do not")
         };
         let consequence = match name {
+            EntryName::Route { device, .. } if check.is_port_closed => {
+                format!(", so the box passes no traffic of {device} at all")
+            }
             EntryName::Route { device, .. } if check.backstopped.contains(name) => {
                 format!("{caveat}, so {device} {waits} on this route")
             }
@@ -388,6 +412,34 @@ mod tests {
             std::fs::write(LoadedRules::path(dir.path()), json).unwrap();
             assert_eq!(required.check().not_loaded(), [&name]);
         }
+    }
+
+    #[test]
+    fn a_box_that_has_not_connected_its_device_says_so_also_without_a_route() {
+        let interfaces = tempfile::tempdir().unwrap();
+        let port = interfaces.path().join("eth1");
+        let name = route_name(&"vent-1".parse().unwrap(), "lab");
+        let mut required = RequiredRules {
+            is_edge: true,
+            inline: Some(Inline::new("br0", "eth1").unwrap()),
+            ..RequiredRules::default()
+        };
+        let host_fault = |it: &RequiredRules| {
+            let check = it.check_without_file(interfaces.path());
+            check.fault_without_entries()
+        };
+
+        assert_eq!(host_fault(&required), None, "nothing is known of the port");
+        std::fs::create_dir(&port).unwrap();
+        assert_eq!(host_fault(&required), Some(RulesFault::PortClosed));
+
+        required.by_entry.insert(name.clone(), Vec::new());
+        let cause = || required.cause(&name, &required.check_without_file(interfaces.path()));
+        assert_eq!(host_fault(&required), None, "the route has the fault");
+        assert!(cause().contains("passes no traffic of vent-1"));
+
+        std::fs::create_dir(port.join("master")).unwrap();
+        assert!(cause().contains("unencrypted"));
     }
 
     #[test]

@@ -311,10 +311,11 @@ impl Health {
     /// The faults that concern all devices alike.
     fn host_faults(&self, rules: &RulesCheck<'_>) -> impl Iterator<Item = Cause> {
         let bridge = rules.is_bridge_blocked.then_some(Cause::BridgeBlocked);
+        let port = rules.fault_without_entries().map(Cause::Firewall);
         let backstop = rules.lacks_backstop.then_some(Cause::NoBackstop);
         let failover = self.lacks_failover().then_some(Cause::NoFailover);
         let stores = self.store_faults().map(|(cause, _)| cause);
-        [bridge, backstop, failover]
+        [bridge, port, backstop, failover]
             .into_iter()
             .flatten()
             .chain(stores)

@@ -153,7 +153,8 @@ fn disk(report: &mut Report, dir: &Path) {
             match free_mib {
                 0..FREE_MIB_MIN => report.fail("disk", finding, "free some space"),
                 FREE_MIB_MIN..FREE_MIB_RECOMMENDED => {
-                    report.warn("disk", finding, "free some space")
+                    let remedy = format!("keep {FREE_MIB_RECOMMENDED} MiB free for growth");
+                    report.warn("disk", finding, remedy);
                 }
                 _ => report.ok("disk", finding),
             }

@@ -73,7 +73,10 @@ impl Cause {
         match self {
             Self::Revoked
             | Self::Firewall(
-                RulesFault::Missing | RulesFault::Bridge(_) | RulesFault::AllDropped,
+                RulesFault::Missing
+                | RulesFault::PortClosed
+                | RulesFault::Bridge(_)
+                | RulesFault::AllDropped,
             )
             | Self::NoLease
             | Self::Unknown
@@ -155,6 +158,10 @@ impl Cause {
             Self::Firewall(RulesFault::Missing) => {
                 "their firewall rules are not loaded, so their packets pass this gateway \
                     unencrypted; enable ward-gateway-rules-follow"
+            }
+            Self::Firewall(RulesFault::PortClosed) => {
+                "this box has loaded no firewall rules since its boot, so it passes none of its \
+                    device's traffic; enable and start ward-gateway-rules-follow, and see its log"
             }
             Self::NoLease => {
                 "the KMS was unreachable for longer than their offline allowance; check that its \

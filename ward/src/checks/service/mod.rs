@@ -7,6 +7,7 @@ mod mounts;
 mod paths;
 mod unit;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -58,6 +59,8 @@ impl Service {
         for other in others {
             hidden::report(&mut report, other, &paths.secrets);
         }
+
+        report_disabled(&mut report, units.as_deref().unwrap_or_default());
         report
     }
 
@@ -134,5 +137,20 @@ impl Service {
             return format!("ward-agent@{}.service", instance.to_string_lossy());
         }
         format!("ward-{}.service", self.command)
+    }
+}
+
+/// All of Ward's units count: a box whose rules are not loaded at its boot cuts its device off.
+fn report_disabled(report: &mut Report, units: &[Unit]) {
+    let disabled = units.iter().filter(|unit| unit.ends_with_this_boot());
+    // systemctl lists a unit once for each argument that names it.
+    let names: BTreeSet<&str> = disabled.map(Unit::name).collect();
+
+    for name in names {
+        report.warn(
+            "boot",
+            format!("{name} runs, but would not start at the next boot"),
+            format!("systemctl enable {name}"),
+        );
     }
 }

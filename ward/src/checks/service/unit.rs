@@ -48,6 +48,14 @@ impl Unit {
         serves && folders.any(is_same)
     }
 
+    /// Whether it runs, and neither a boot nor a socket or timer would start it again.
+    pub(super) fn ends_with_this_boot(&self) -> bool {
+        let is_running = self.value("ActiveState") == "active";
+        let is_disabled = matches!(self.value("UnitFileState"), "disabled" | "enabled-runtime");
+
+        is_running && is_disabled && self.value("TriggeredBy").is_empty()
+    }
+
     /// Those that its process has although it is not root.
     pub(super) fn capabilities(&self) -> CapabilitySet {
         let names = self.value("AmbientCapabilities").to_uppercase();
@@ -117,6 +125,21 @@ mod tests {
             let line = format!("ExecStart={{ path=/ward ; argv[]=/ward {arguments} ; pid=0 }}");
             let is_found = Unit(line).runs(command, Path::new("/a/b"));
             assert_eq!(is_found, expected, "{arguments}");
+        }
+    }
+
+    #[test]
+    fn a_running_unit_that_nothing_starts_again_is_found() {
+        for (state, file_state, trigger, expected) in [
+            ("active", "disabled", "", true),
+            ("active", "enabled-runtime", "", true),
+            ("active", "disabled", "ward-gateway.socket", false),
+            ("active", "enabled", "", false),
+            ("inactive", "disabled", "", false),
+        ] {
+            let text = format!("ActiveState={state}\nUnitFileState={file_state}\n");
+            let unit = Unit(format!("{text}TriggeredBy={trigger}\n"));
+            assert_eq!(unit.ends_with_this_boot(), expected, "{}", unit.0);
         }
     }
 
