@@ -56,6 +56,7 @@ class Installation:
         self._name_administrators()
         self._lose_first_node()
         self._add_box_after_harden()
+        self._boot_box_without_rules()
         self._upgrade_after_harden()
         self._change_while_box_is_off()
         self._lose_all_nodes()
@@ -159,7 +160,7 @@ class Installation:
         site = self._site
         self._ward("alice", "harden --yes")
         site.boot({"box-1": "10.20.0.21"})
-        device = site.hosts["box-1"].plug_device("vent-1", "10.20.0.101")
+        self._ventilator = site.hosts["box-1"].plug_device("vent-1", "10.20.0.101")
         site.assign("boxes", "box-1", ward_group="bed-1", ward_device_port="eth1")
 
         options = (AS_ALICE, "--limit=kms-2,box-1")
@@ -173,8 +174,26 @@ class Installation:
         route = f"route add vent-1 --edge bed-1 --service lab --from {DEVICES} --wait=60"
         wait_until("the route is in force", lambda: self._ward("alice", route), 1)
         uplink = Capture(site.router.namespace, "box-1")
-        Monitor(device, (SERVER, LAB_PORT)).wait_for_answers()
+        Monitor(self._ventilator, (SERVER, LAB_PORT)).wait_for_answers()
         require(not uplink.frames, "the new box protects its device")
+
+    def _boot_box_without_rules(self) -> None:
+        box = self._site.hosts["box-1"]
+        config = "--config /var/lib/ward/gateway/gateway.toml"
+
+        box.shell("systemctl disable ward-gateway-rules-follow")
+        report = box.shell(f"ward gateway {config} --check")
+        require("would not start at the next boot" in report, "`--check` names a disabled unit")
+
+        box.shut_down()
+        box.boot()
+        status = f"ward gateway status {config} || true"
+        wait_until("the box reports its closed port", lambda: "passes none" in box.shell(status), 1)
+
+        self._play("rules-disabled", "--limit=kms-2,box-1")
+        Monitor(self._ventilator, (SERVER, LAB_PORT)).wait_for_answers()
+        enabled = box.shell("systemctl is-enabled ward-gateway-rules ward-gateway-rules-follow")
+        require(enabled.split() == ["enabled"] * 2, "the playbook reconnects that box's device")
 
     def _upgrade_after_harden(self) -> None:
         self._release = build_release(self._program, revision=2)

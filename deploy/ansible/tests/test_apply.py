@@ -38,12 +38,16 @@ class Host:
         self.leader: int | None = 1
         self.loaded = ""
         self.actions: list[str] = []
+        self.running_rules: set[str] = set()
+        self.enabled_rules: set[str] = set()
 
     def run(self, *command: str, stdin: str = "") -> str:
+        if command[-1].startswith("ward-gateway-rules"):
+            return self._control_rules(command[-1], command)
         if "--property=ActiveState" in command:
             return "active" if self.is_active else "inactive"
         if "--property=UnitFileState" in command:
-            return "" if "ward-gateway-rules-follow" in command else "enabled"
+            return "enabled"
         if "cluster" in command:
             node = {"address": OWN, "voter": True, "healthy": True}
             return json.dumps({"leader": self.leader, "nodes": [node]})
@@ -60,6 +64,16 @@ class Host:
             self._load(action, is_current)
             return "[]"
         return ""
+
+    def _control_rules(self, unit: str, command: tuple[str, ...]) -> str:
+        if "enable" in command:
+            self.enabled_rules.add(unit)
+        if "start" in command:
+            self.running_rules.add(unit)
+
+        if "--property=ActiveState" in command:
+            return "active" if unit in self.running_rules else "inactive"
+        return "enabled" if unit in self.enabled_rules else "disabled"
 
     def _load(self, action: str, is_current: bool) -> None:
         text = apply.read(self.config)
@@ -97,6 +111,21 @@ class Apply(unittest.TestCase):
         service.config = self.host.config
         service.drop_in = self.host.config.with_name("playbook.conf")
         service.apply()
+
+    def test_only_a_host_with_rules_gets_their_units_enabled(self) -> None:
+        both = {apply.RULES_FOLLOWER, apply.RULES_AT_BOOT}
+        for settings, running, expected in [
+            ("", set(), set()),
+            ("", {apply.RULES_FOLLOWER}, both),
+            ("[inline]", set(), both),
+        ]:
+            self.host.config.write_text(settings)
+            self.host.running_rules = running
+            self.host.enabled_rules = set()
+
+            self.play(apply.Gateway, settings)
+            self.assertEqual(self.host.enabled_rules, expected)
+            self.assertEqual(self.host.running_rules, expected - {apply.RULES_AT_BOOT})
 
     def test_new_settings_follow_the_handover(self) -> None:
         self.host.is_replaced = True

@@ -21,6 +21,8 @@ from typing import Any
 PROGRAM = "/usr/bin/ward"
 WARD = ["runuser", "-u", "ward", "--", PROGRAM]
 GATEWAY_CONFIG = "/var/lib/ward/gateway/gateway.toml"
+RULES_FOLLOWER = "ward-gateway-rules-follow"
+RULES_AT_BOOT = "ward-gateway-rules"
 # For each unit, the digests of the files with which it was last started or reloaded.
 RECORDS = Path("/var/lib/ward-playbook")
 # A process that fails soon after its start must not count as healthy.
@@ -47,10 +49,7 @@ class Service:
     def apply(self) -> None:
         self.write_drop_in()
         self.write_settings()
-
-        if self.unit_property("UnitFileState") != "enabled":
-            run("systemctl", "enable", self.unit)
-            self.report("enabled")
+        self.enable(self.unit)
 
         record = RECORDS / f"{self.unit}.json"
         former = json.loads(read(record) or "{}")
@@ -63,6 +62,11 @@ class Service:
             write(record, json.dumps(digests))
 
         self.wait("is not healthy", self.check_running, HEALTHY_CHECKS if self.has_changed else 1)
+
+    def enable(self, unit: str) -> None:
+        if property_of(unit, "UnitFileState") != "enabled":
+            run("systemctl", "enable", unit)
+            self.report(f"enabled {unit}")
 
     def write_drop_in(self) -> None:
         text = "".join(drop_in_for(Path(folder)) for folder in self.request["folders"])
@@ -156,7 +160,7 @@ class Service:
         return os.readlink(f"/proc/{self.unit_property('MainPID')}/exe") != PROGRAM
 
     def unit_property(self, name: str) -> str:
-        return run("systemctl", "show", "--value", f"--property={name}", self.unit).strip()
+        return property_of(self.unit, name)
 
     def wait(self, problem: str, check: Callable[[], None], times: int = 1) -> None:
         """Waits until `check` has passed several times in a row."""
@@ -220,10 +224,26 @@ class Gateway(Service):
     """Ends the devices' connections only where a reload or a handover cannot apply the change."""
 
     def apply(self) -> None:
+        self.keep_rules_loaded()
+
         # The former program reads the file at a handover, and may not know the new settings.
         if self.can_hand_over():
             self.hand_over()
         super().apply()
+
+    def keep_rules_loaded(self) -> None:
+        """Without these units, the next boot cuts a box's device off, or opens a router's."""
+        is_box = "[inline]" in read(self.config).splitlines()
+        is_running = property_of(RULES_FOLLOWER, "ActiveState") == "active"
+        is_enabled = property_of(RULES_FOLLOWER, "UnitFileState") == "enabled"
+        if not (is_box or is_running or is_enabled):
+            return
+
+        self.enable(RULES_FOLLOWER)
+        self.enable(RULES_AT_BOOT)
+        if not is_running:
+            run("systemctl", "start", RULES_FOLLOWER)
+            self.report(f"started {RULES_FOLLOWER}")
 
     def can_hand_over(self) -> bool:
         if self.unit_property("ActiveState") != "active" or not self.is_program_replaced():
@@ -324,6 +344,10 @@ def check_gateway(tolerated: list[str]) -> None:
     is_excused = status["state"] == "not_ready" and status["faults"]
     if status["state"] != "ready" and not is_excused:
         raise Failure(f"its state is {status['state']}")
+
+
+def property_of(unit: str, name: str) -> str:
+    return run("systemctl", "show", "--value", f"--property={name}", unit).strip()
 
 
 def query_gateway(verb: str) -> Any:

@@ -55,7 +55,7 @@ def main(share: str, wanted_uid: str) -> None:
         "has_share": has_share(share),
         "mounted_share": mounted_share(share),
         "has_collector_backups": has_collector_backups(share),
-        "has_backup_timer": succeeds("systemctl", "is-active", "ward-collector-backup.timer"),
+        "has_backup_timer": is_active_and_enabled("ward-collector-backup.timer"),
         "has_backup_failed": succeeds("systemctl", "is-failed", "ward-collector-backup.service"),
     }
     print(json.dumps(survey))
@@ -98,6 +98,10 @@ def is_box_in_use() -> bool:
     """Either sign forbids a reboot, which would cut the device off."""
     has_bridge = any(name == "ward0" for _, name in socket.if_nameindex())
     return has_bridge or succeeds("systemctl", "is-active", "ward-gateway")
+
+
+def is_active_and_enabled(unit: str) -> bool:
+    return all(succeeds("systemctl", question, unit) for question in ("is-active", "is-enabled"))
 
 
 def cluster() -> dict[str, Any] | None:
