@@ -36,6 +36,7 @@ EMPTY: Table = {
     **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running", "mounted_share")),
     "has_collector_backups": False,
     "format": "deb",
+    "free_mib": {"/usr": 512},
     "uid": "921",
     "wanted_uid_owners": [],
     "version": "1",
@@ -109,6 +110,12 @@ class Plans(unittest.TestCase):
         held = {**CORE, "is_held": True}
         self.assertFalse(plan_of("core-1", held)["problems"])
         self.assert_stops(plan_of("core-1", held, version="2"), "apt-mark unhold")
+
+    def test_a_nearly_full_disk_stops_only_an_upgrade(self) -> None:
+        full = {**CORE, "free_mib": {"/usr": 511}}
+        self.assertFalse(plan_of("core-1", full)["problems"])
+        self.assertFalse(plan_of("core-1", CORE, version="2")["problems"])
+        self.assert_stops(plan_of("core-1", full, version="2"), "/usr has 511 MiB free")
 
     def test_a_uid_that_is_taken_stops_the_run(self) -> None:
         taken = {**EMPTY, "uid": "", "wanted_uid_owners": ["the user zabbix"]}

@@ -24,6 +24,8 @@ IDENTITIES = {
     "collector": "collector/cert.pem",
     "console": "console/cert.pem",
 }
+# A package is copied to the first, and unpacked in the second.
+PACKAGE_FOLDERS = ["/var/cache", "/usr"]
 PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs"]
 EXPORTERS = ["prometheus-node-exporter", "node_exporter"]
 GATEWAY_FIELDS = ["id", "role", "group", "healthy", "heard_ms", "faults"]
@@ -41,6 +43,7 @@ def main(share: str, wanted_uid: str) -> None:
     survey = {
         **package(),
         "is_held": output("dpkg-query", "-W", "-f=${db:Status-Want}", "ward") == "hold",
+        "free_mib": {folder: shutil.disk_usage(folder).free >> 20 for folder in PACKAGE_FOLDERS},
         "uid": output("id", "--user", "ward"),
         "wanted_uid_owners": owners_in_the_way(wanted_uid),
         "settings": settings,

@@ -23,6 +23,8 @@ BOX_PROGRAMS = {"nft": "nftables", "tc": "iproute2"}
 PAIR_PROGRAMS = {**BOX_PROGRAMS, "keepalived": "keepalived", "curl": "curl"}
 EXPORTER_PROGRAMS = {"prometheus-node-exporter": "prometheus-node-exporter"}
 SHARE_PROGRAMS = {"nfs": {"mount.nfs": "nfs-common"}, "cifs": {"mount.cifs": "cifs-utils"}}
+# For the package and its files, with the reserve of a node or archive on the same disk.
+PACKAGE_FREE_MIB = 512
 
 FOLDER_KEYS = ("data_dir", "state_dir", "archive.dir", "backup.folder")
 
@@ -62,8 +64,8 @@ class Plan:
         options = self.options
         for path in self.found["unpackaged"]:
             yield f"{path} would hide the package's file: move it away."
-        if self.found["is_held"] and self.found["version"] != options["version"]:
-            yield "The package is held at its version: run `apt-mark unhold ward` on this host."
+        if self.found["version"] != options["version"]:
+            yield from self._package_problems()
         yield from self._user_problems()
 
         for service in self.found["settings"]:
@@ -85,6 +87,14 @@ class Plan:
             yield "Set ward_console_options: see docs/operate/playbook.md."
         if options["floating"] and self._is_new("gateway") and not options["group"]:
             yield "Give the edges of one floating address the same ward_group."
+
+    def _package_problems(self) -> Iterator[str]:
+        if self.found["is_held"]:
+            yield "The package is held at its version: run `apt-mark unhold ward` on this host."
+
+        for folder, free_mib in self.found["free_mib"].items():
+            if free_mib < PACKAGE_FREE_MIB:
+                yield f"{folder} has {free_mib} MiB free, and the package needs {PACKAGE_FREE_MIB}."
 
     def _user_problems(self) -> Iterator[str]:
         """What forbids creating the user `ward`. One that exists stays as it is."""
