@@ -21,6 +21,8 @@ tests:
       - {series: 'ward_cluster_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_gateway_healthy{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_healthy{instance="bad"}', values: 0+0x120}
+      - {series: 'ward_groups_unserved{instance="good"}', values: 0+0x120}
+      - {series: 'ward_groups_unserved{instance="bad"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="bad"}', values: 2+0x120}
       - {series: 'ward_seals_healthy{instance="good"}', values: 1+0x120}
@@ -182,6 +184,7 @@ tests:
           - {labels: '{alertname="WardClusterToleratesNoFailure",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayUnhealthy",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDevicesWithoutGateway",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayCloned",instance="bad"}', value: 1}
           - {labels: '{alertname="WardSealDoesNotOpen",instance="bad"}', value: 1}
           - {labels: '{alertname="WardFormerClusterRuns",instance="bad"}', value: 1}

@@ -40,7 +40,7 @@ mod lockout_guard;
 mod logins;
 mod lost;
 mod member_pace;
-mod member_scope;
+pub(crate) mod member_scope;
 mod middleware;
 pub(crate) mod node_backups;
 pub(crate) mod node_checks;

@@ -13,7 +13,7 @@ use routes::flow_policy::{Flow, FlowPolicies};
 
 use crate::audit::records;
 use crate::containment::pending;
-use crate::harness::{Cluster, TIMEOUT, TTL, eventually};
+use crate::harness::{Cluster, TIMEOUT, TTL, eventually, get};
 use crate::recovery::{NewHost, file_secret, save};
 use crate::routes::{devices_at, put, route, service};
 
@@ -259,6 +259,13 @@ async fn an_order_waits_for_the_group_and_once_for_a_group_that_the_device_has_l
     // No device is left at bed-2.
     let groups = operator.cluster_report().await.unwrap().groups;
     assert_eq!(groups.unserved(), ["bed-1"]);
+
+    // The nodes of this process share their gauges, so another test's value may come first.
+    eventually("the metrics count that group", || async {
+        let page = get(&cluster.nodes[0].file.listen.ops, "/metrics").await;
+        page.is_some_and(|page| page.contains("\nward_groups_unserved 1\n"))
+    })
+    .await;
     cluster.stop().await;
 }
 

@@ -13,8 +13,8 @@ use ward_proto::v1::GetClusterStatusResponse;
 
 use super::role;
 use super::status_cache::StatusCache;
-use crate::api::cluster;
 use crate::api::context::NodeContext;
+use crate::api::{cluster, member_scope};
 use crate::raft::ReplicaRole;
 
 /// Installs the recorder, once a process; several nodes in one process (as in tests) share it.
@@ -44,6 +44,7 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
     cluster_health(&status);
     gateway_hosts(node, &status);
+    unserved_groups(node);
 
     let status = node.replica.status();
     for known in ROLES {
@@ -129,6 +130,14 @@ fn gateway_hosts(node: &NodeContext, status: &GetClusterStatusResponse) {
         let hosts = node.replica.read(|index| index.gateway_runs(id).hosts);
         gauge!("ward_gateway_hosts", "gateway" => id.clone()).set(count(hosts as u64));
     }
+}
+
+/// A revoked gateway has no gauge any more, although its devices still wait for one.
+fn unserved_groups(node: &NodeContext) {
+    let groups = node.replica.read(member_scope::groups);
+    let unserved = groups.iter().filter(|group| group.gateway_ids.is_empty());
+
+    gauge!("ward_groups_unserved").set(count(unserved.count() as u64));
 }
 
 /// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.
