@@ -111,6 +111,12 @@ class Plans(unittest.TestCase):
         self.assertFalse(plan_of("core-1", held)["problems"])
         self.assert_stops(plan_of("core-1", held, version="2"), "apt-mark unhold")
 
+    def test_an_older_release_stops_the_run(self) -> None:
+        found = {**CORE, "version": "0.10.0-2"}
+        for older in ("0.10.0-1", "0.9.0-3"):
+            self.assert_stops(plan_of("core-1", found, version=older), "the newer Ward 0.10.0-2")
+        self.assertFalse(plan_of("core-1", found, version="0.10.0-10")["problems"])
+
     def test_a_nearly_full_disk_stops_only_an_upgrade(self) -> None:
         full = {**CORE, "free_mib": {"/usr": 511}}
         self.assertFalse(plan_of("core-1", full)["problems"])

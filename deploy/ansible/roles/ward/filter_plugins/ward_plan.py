@@ -89,6 +89,9 @@ class Plan:
             yield "Give the edges of one floating address the same ward_group."
 
     def _package_problems(self) -> Iterator[str]:
+        present = self.found["version"]
+        if _version_numbers(present) > _version_numbers(self.options["version"]):
+            yield f"This host has the newer Ward {present}: use the playbook of that release."
         if self.found["is_held"]:
             yield "The package is held at its version: run `apt-mark unhold ward` on this host."
 
@@ -286,6 +289,8 @@ class Plan:
             yield f"This is the {settings['role']} {settings['id']}: correct its group or ward_id."
             if self._is_new("gateway"):
                 yield f"If it has never run, you can instead delete {STATE}/gateway/gateway.toml."
+            else:
+                yield "If it is a clone, see docs/operate/gateways.md#two-hosts-with-one-identity."
         if not self._is_new("gateway"):
             return
 
@@ -381,6 +386,10 @@ def _flatten(table: Table, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield from _flatten(value, f"{prefix}{key}.")
         else:
             yield prefix + key, value
+
+
+def _version_numbers(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def _mount_options(share: Table) -> set[str]:
