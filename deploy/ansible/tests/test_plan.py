@@ -106,6 +106,13 @@ class Plans(unittest.TestCase):
         self.assert_stops(plan_of("core-1", EMPTY), "ward_replace=core-1")
         self.assertFalse(plan_of("core-1", EMPTY, replace=["core-1"])["problems"])
 
+    def test_a_revoked_identity_must_be_moved_away_before_a_replacement(self) -> None:
+        self.assertFalse(plan_of("core-1", CORE, replace=["core-1"])["problems"])
+
+        node = {**NODE, "cluster": {**CLUSTER, "gateways": []}}
+        revoked = site_of({"kms-1": node, "core-1": CORE})
+        self.assert_stops(plan_in(revoked, "core-1", CORE, replace=["core-1"]), "gateway away")
+
     def test_a_held_package_stops_only_an_upgrade(self) -> None:
         held = {**CORE, "is_held": True}
         self.assertFalse(plan_of("core-1", held)["problems"])

@@ -27,6 +27,8 @@ def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -
         problems += _node_problems(name, site)
     if "gateway" in new and site["cluster"] and not may_replace:
         problems += _gateway_problems(name, site)
+    if "gateway" in found["enrolled"] and site["cluster"] and may_replace:
+        problems += _replacement_problems(name, site)
 
     # The daily backups of an empty collector would displace the good ones.
     if "collector" in new and site["has_collector_backups"] and not may_replace:
@@ -62,8 +64,22 @@ def _node_problems(name: str, site: Table) -> Iterator[str]:
 def _gateway_problems(name: str, site: Table) -> Iterator[str]:
     identity = site["hosts"][name]["id"]
 
-    if any(gateway["id"] == identity for gateway in site["cluster"]["gateways"]):
+    if _is_listed(identity, site):
         yield f"The cluster knows {identity}, but this host lacks its identity. {_advice(name)}"
+
+
+def _replacement_problems(name: str, site: Table) -> Iterator[str]:
+    """The cluster lists neither a revoked gateway, nor a new one before its first start."""
+    if not _is_listed(site["hosts"][name]["id"], site):
+        yield (
+            "This host still has a gateway's identity, which the playbook does not overwrite. If "
+            "that is revoked, stop ward-gateway and move /var/lib/ward/gateway away. If an "
+            "interrupted run has enrolled it, leave out ward_replace."
+        )
+
+
+def _is_listed(identity: str, site: Table) -> bool:
+    return any(gateway["id"] == identity for gateway in site["cluster"]["gateways"])
 
 
 def _advice(name: str) -> str:
