@@ -21,8 +21,8 @@ tests:
       - {series: 'ward_cluster_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_gateway_healthy{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_healthy{instance="bad"}', values: 0+0x120}
-      - {series: 'ward_groups_unserved{instance="good"}', values: 0+0x120}
-      - {series: 'ward_groups_unserved{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_devices_without_gateway{instance="good"}', values: 0+0x120}
+      - {series: 'ward_devices_without_gateway{instance="bad"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="bad"}', values: 2+0x120}
       - {series: 'ward_seals_healthy{instance="good"}', values: 1+0x120}

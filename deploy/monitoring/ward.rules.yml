@@ -73,11 +73,11 @@ groups:
         annotations:
           summary: "The gateway {{ $labels.gateway }} is off, cut off or has a fault; see `ward cluster status`."
       - alert: WardDevicesWithoutGateway
-        expr: ward_groups_unserved > 0
+        expr: ward_devices_without_gateway > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The gateway of some devices is revoked or not enrolled; see `ward cluster status`."
+          summary: "The edge gateway of some devices is revoked or not enrolled; see `ward device list`."
       - alert: WardGatewayCloned
         expr: ward_gateway_hosts > 1
         labels: {severity: warning}

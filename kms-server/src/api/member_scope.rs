@@ -71,7 +71,7 @@ pub(super) fn check_name(index: &Index, name: &str) -> Result<(), Error> {
 }
 
 /// The groups that have an accepted gateway, or a device that needs one.
-pub(crate) fn groups(index: &Index) -> Vec<EdgeGroup> {
+pub(super) fn groups(index: &Index) -> Vec<EdgeGroup> {
     let is_in_use = |name: &&str| {
         let mut devices = index.devices_at(name);
         index.is_served(name) || devices.any(|device| device.state != DeviceState::Revoked)

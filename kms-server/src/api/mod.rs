@@ -40,7 +40,7 @@ mod lockout_guard;
 mod logins;
 mod lost;
 mod member_pace;
-pub(crate) mod member_scope;
+mod member_scope;
 mod middleware;
 pub(crate) mod node_backups;
 pub(crate) mod node_checks;

@@ -259,13 +259,28 @@ async fn an_order_waits_for_the_group_and_once_for_a_group_that_the_device_has_l
     // No device is left at bed-2.
     let groups = operator.cluster_report().await.unwrap().groups;
     assert_eq!(groups.unserved(), ["bed-1"]);
+    cluster.stop().await;
+}
 
-    // The nodes of this process share their gauges, so another test's value may come first.
-    eventually("the metrics count that group", || async {
-        let page = get(&cluster.nodes[0].file.listen.ops, "/metrics").await;
-        page.is_some_and(|page| page.contains("\nward_groups_unserved 1\n"))
-    })
-    .await;
+#[tokio::test(flavor = "multi_thread")]
+async fn the_metrics_count_the_devices_whose_gateways_are_revoked() {
+    let cluster = Cluster::of_one().await;
+    let operator = cluster.operator();
+    beds(&cluster).await;
+    cluster.enlist(Role::Gateway, "edge").await;
+    operator.move_device("free", Some("edge")).await.unwrap();
+
+    for (gateway, devices) in [("box-1", 0), ("box-1b", 1), ("edge", 2)] {
+        operator.revoke_gateway(gateway).await.unwrap();
+
+        // The nodes of this process share their gauges, so another test's value may come first.
+        let line = format!("\nward_devices_without_gateway {devices}\n");
+        eventually(&line, || async {
+            let page = get(&cluster.nodes[0].file.listen.ops, "/metrics").await;
+            page.is_some_and(|page| page.contains(&line))
+        })
+        .await;
+    }
     cluster.stop().await;
 }
 

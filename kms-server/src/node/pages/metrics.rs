@@ -1,5 +1,6 @@
 //! The Prometheus page: counters of the process, and gauges that are read for each request.
 
+use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -13,9 +14,10 @@ use ward_proto::v1::GetClusterStatusResponse;
 
 use super::role;
 use super::status_cache::StatusCache;
+use crate::api::cluster;
 use crate::api::context::NodeContext;
-use crate::api::{cluster, member_scope};
 use crate::raft::ReplicaRole;
+use crate::state::{DeviceState, Index};
 
 /// Installs the recorder, once a process; several nodes in one process (as in tests) share it.
 pub(super) fn install() {
@@ -44,7 +46,8 @@ pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
     let status = cache.get_or_request(cluster::status::gather(node)).await;
     cluster_health(&status);
     gateway_hosts(node, &status);
-    unserved_groups(node);
+    let unserved = node.replica.read(devices_without_gateway);
+    gauge!("ward_devices_without_gateway").set(count(unserved));
 
     let status = node.replica.status();
     for known in ROLES {
@@ -133,11 +136,16 @@ fn gateway_hosts(node: &NodeContext, status: &GetClusterStatusResponse) {
 }
 
 /// A revoked gateway has no gauge any more, although its devices still wait for one.
-fn unserved_groups(node: &NodeContext) {
-    let groups = node.replica.read(member_scope::groups);
-    let unserved = groups.iter().filter(|group| group.gateway_ids.is_empty());
+fn devices_without_gateway(index: &Index) -> u64 {
+    let mut by_edge: BTreeMap<&str, u64> = BTreeMap::new();
+    for device in index.devices("") {
+        if device.state == DeviceState::Active && !device.gateway.is_empty() {
+            *by_edge.entry(&device.gateway).or_default() += 1;
+        }
+    }
 
-    gauge!("ward_groups_unserved").set(count(unserved.count() as u64));
+    let unserved = by_edge.iter().filter(|(edge, _)| !index.is_served(edge));
+    unserved.map(|(_, devices)| devices).sum()
 }
 
 /// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.
