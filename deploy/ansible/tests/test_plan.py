@@ -38,7 +38,7 @@ EMPTY: Table = {
     "format": "deb",
     "free_mib": {"/usr": 512},
     "uid": "921",
-    "wanted_uid_owners": [],
+    "wanted_uid_owner": "ward",
     "version": "1",
     "settings": {},
     "enrolled": [],
@@ -111,7 +111,7 @@ class Plans(unittest.TestCase):
 
         node = {**NODE, "cluster": {**CLUSTER, "gateways": []}}
         revoked = site_of({"kms-1": node, "core-1": CORE})
-        self.assert_stops(plan_in(revoked, "core-1", CORE, replace=["core-1"]), "gateway away")
+        self.assert_stops(plan_in(revoked, "core-1", CORE, replace=["core-1"]), "rename /var")
 
     def test_a_held_package_stops_only_an_upgrade(self) -> None:
         held = {**CORE, "is_held": True}
@@ -131,11 +131,11 @@ class Plans(unittest.TestCase):
         self.assert_stops(plan_of("core-1", full, version="2"), "/usr has 511 MiB free")
 
     def test_a_uid_that_is_taken_stops_the_run(self) -> None:
-        taken = {**EMPTY, "uid": "", "wanted_uid_owners": ["the user zabbix"]}
-        self.assert_stops(plan_of("store", taken), "the user zabbix: set ward_uid")
+        taken = {**EMPTY, "uid": "", "wanted_uid_owner": "zabbix"}
+        self.assert_stops(plan_of("store", taken), "zabbix has the uid 921")
 
     def test_a_new_user_that_writes_to_the_share_needs_the_uid_of_the_others(self) -> None:
-        without_user = {**EMPTY, "uid": ""}
+        without_user = {**EMPTY, "uid": "", "wanted_uid_owner": ""}
         self.assertFalse(plan_of("store", without_user)["problems"])
         self.assert_stops(plan_of("store", without_user, uid=922), "set ward_uid to 921")
 

@@ -27,11 +27,3 @@ class Survey(unittest.TestCase):
         expected = {"source": "//nas/ward", "type": "cifs", "options": "uid=921"}
         self.assertEqual(survey.mounted_share("/mnt/backups"), expected)
         self.assertEqual(survey.mounted_share("/mnt/other"), {})
-
-    def test_the_owners_of_an_id_matter_only_until_ward_has_its_own(self) -> None:
-        self.assertEqual(survey.owners_in_the_way(str(2**31 - 2)), [])
-
-        with patch.object(survey, "succeeds", lambda *_: False):
-            self.assertEqual(survey.owners_in_the_way("0"), ["the user root", "the group root"])
-        with patch.object(survey, "succeeds", lambda *_: True):
-            self.assertEqual(survey.owners_in_the_way("0"), [])

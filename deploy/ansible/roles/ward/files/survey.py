@@ -45,7 +45,7 @@ def main(share: str, wanted_uid: str) -> None:
         "is_held": output("dpkg-query", "-W", "-f=${db:Status-Want}", "ward") == "hold",
         "free_mib": {folder: shutil.disk_usage(folder).free >> 20 for folder in PACKAGE_FOLDERS},
         "uid": output("id", "--user", "ward"),
-        "wanted_uid_owners": owners_in_the_way(wanted_uid),
+        "wanted_uid_owner": output("getent", "passwd", wanted_uid).partition(":")[0],
         "settings": settings,
         "enrolled": enrolled,
         "has_operator": (STATE / "node/operator").is_dir(),
@@ -79,16 +79,6 @@ def package() -> dict[str, str]:
 
     architecture = output("dpkg", "--print-architecture")
     return {"format": "deb", "architecture": architecture, "version": version}
-
-
-def owners_in_the_way(number: str) -> list[str]:
-    """The user and the group that have the id with which `ward` would be created."""
-    owners = []
-    for database, kind in (("passwd", "user"), ("group", "group")):
-        name = output("getent", database, number).partition(":")[0]
-        if name and not succeeds("getent", database, "ward"):
-            owners.append(f"the {kind} {name}")
-    return owners
 
 
 def is_unfinished_box(settings: str) -> bool:

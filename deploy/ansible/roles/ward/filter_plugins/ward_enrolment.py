@@ -73,8 +73,9 @@ def _replacement_problems(name: str, site: Table) -> Iterator[str]:
     if not _is_listed(site["hosts"][name]["id"], site):
         yield (
             "This host still has a gateway's identity, which the playbook does not overwrite. If "
-            "that is revoked, stop ward-gateway and move /var/lib/ward/gateway away. If an "
-            "interrupted run has enrolled it, leave out ward_replace."
+            "that is revoked, stop ward-gateway and rename /var/lib/ward/gateway. Do not delete "
+            "it: a core's has the archive. If an interrupted run has enrolled this host, leave out "
+            "ward_replace."
         )
 
 

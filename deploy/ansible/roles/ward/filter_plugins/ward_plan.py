@@ -66,7 +66,8 @@ class Plan:
             yield f"{path} would hide the package's file: move it away."
         if self.found["version"] != options["version"]:
             yield from self._package_problems()
-        yield from self._user_problems()
+        if not self.found["uid"]:
+            yield from self._new_user_problems()
 
         for service in self.found["settings"]:
             try:
@@ -99,20 +100,18 @@ class Plan:
             if free_mib < PACKAGE_FREE_MIB:
                 yield f"{folder} has {free_mib} MiB free, and the package needs {PACKAGE_FREE_MIB}."
 
-    def _user_problems(self) -> Iterator[str]:
-        """What forbids creating the user `ward`. One that exists stays as it is."""
+    def _new_user_problems(self) -> Iterator[str]:
         uid = str(self.options["uid"])
-        if owners := self.found["wanted_uid_owners"]:
-            yield f"The id {uid} is that of {' and '.join(owners)}: set ward_uid to a free one."
+        if owner := self.found["wanted_uid_owner"]:
+            yield f"{owner} has the uid {uid}: set ward_uid to a free one, or give {owner} another."
 
         others = self.site["share_uids"]
-        is_new_writer = not self.found["uid"] and self.groups & {"nodes", "collector"}
-        if is_new_writer and others and uid not in others.values():
+        if self.groups & {"nodes", "collector"} and others and uid not in others.values():
             name, other_uid = next(iter(others.items()))
             yield (
                 f"The user ward has the uid {other_uid} on {name}, and would get {uid} here. "
-                f"Both write to the backup share, so set ward_uid to {other_uid}. If the share "
-                "maps all uids to one, you can instead create the user ward on this host."
+                f"Both write to the backup share, so set ward_uid to {other_uid} for this host. If "
+                "the share maps all uids to one, you can instead create the user ward yourself."
             )
 
     def _has_other_share(self) -> bool:
