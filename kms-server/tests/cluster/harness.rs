@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::reason::Reason;
 use envelope::token::JoinToken;
 use kms_client::Client;
 use kms_client::model::{NodeRole, NodeStatus};
 use kms_server::config::{ConfigFile, FileSealSection, ListenSection, SealSection};
 use kms_server::{Config, InitOptions, NodeError, Operator};
 use net::identity::{Endpoint, IdentityDir, NodeId, Role};
-use net::join::NodeAddresses;
+use net::join::{Joined, NodeAddresses};
 use rustls_pki_types::CertificateDer;
 use sys::port::ReservedPort;
 use tempfile::TempDir;
@@ -125,15 +126,18 @@ impl Cluster {
             .await
             .unwrap();
         let config = Config::from_file(file.clone()).unwrap();
-        let joined = join_node(config, &self.nodes[0].file.listen.join, &token.token);
-        let joined = joined.await.unwrap();
+        let exchange = async |csr_der: &[u8], addresses: &NodeAddresses| {
+            self.join_at_leader(&token.token, csr_der, Some(addresses))
+                .await
+        };
+        let joined = kms_server::join(config, exchange).await.unwrap();
         assert_eq!(joined.node_id, n);
         let node = RunningNode::start_leasing(file, self.lease).await;
         self.nodes.push(node);
         self.store_endpoints();
     }
 
-    /// Joins a new identity at node 1 and opens its client.
+    /// Joins a new identity and opens its client.
     pub(crate) async fn enlist(&self, role: Role, id: &str) -> Client {
         self.enlist_in(role, id, &format!("{role}-{id}")).await
     }
@@ -153,18 +157,39 @@ impl Cluster {
         self.join_with(&token, folder).await.unwrap()
     }
 
-    /// Joins at node 1 with a token, and opens the new identity's client.
+    /// Joins with a token, and opens the new identity's client.
     pub(crate) async fn join_with(
         &self,
         token: &kms_client::JoinToken,
         folder: &str,
     ) -> kms_client::Result<Client> {
         let folder = IdentityDir::new(self.dir.path().join(folder));
-        let endpoint = &self.nodes[0].file.listen.join;
         let csr = folder.create_csr().unwrap();
-        let joined = kms_client::join::join(endpoint, token, &csr, None).await?;
+        let joined = self.join_at_leader(token, &csr, None).await?;
         joined.store(&folder).unwrap();
         patient_client(folder.path())
+    }
+
+    /// Asks each node in turn, since on a busy machine the first may lose its leadership.
+    async fn join_at_leader(
+        &self,
+        token: &JoinToken,
+        csr_der: &[u8],
+        addresses: Option<&NodeAddresses>,
+    ) -> kms_client::Result<Joined> {
+        let ask_each = async || {
+            for node in &self.nodes {
+                let endpoint = &node.file.listen.join;
+                let answer = kms_client::join::join(endpoint, token, csr_der, addresses).await;
+
+                let refusal = answer.as_ref().err().map(|error| error.reason());
+                if !matches!(refusal, Some(Reason::NotLeader | Reason::NoLeader)) {
+                    return Some(answer);
+                }
+            }
+            None
+        };
+        testkit::wait::until_async("a leader answers the request to join", ask_each).await
     }
 
     /// Writes where the nodes are into the operator's folder.
