@@ -141,6 +141,9 @@ class Host:
         self._nspawn = start(
             Path(f"{self.name}.log"),
             *in_cgroup(self._cgroup),
+            # systemd-nspawn mounts /sys before it joins the namespace, and /sys lists interfaces.
+            "nsenter",
+            f"--net={self.namespace.path}",
             "env",
             "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1",
             "systemd-nspawn",
