@@ -424,8 +424,8 @@ mod tests {
             inline: Some(Inline::new("br0", "eth1").unwrap()),
             ..RequiredRules::default()
         };
-        let host_fault = |it: &RequiredRules| {
-            let check = it.check_without_file(interfaces.path());
+        let host_fault = |rules: &RequiredRules| {
+            let check = rules.check_without_file(interfaces.path());
             check.fault_without_entries()
         };
 

@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     pub(crate) fn operator(&self) -> Client {
-        patient_client(&self.dir.path().join("operator")).unwrap()
+        retrying_client(&self.dir.path().join("operator")).unwrap()
     }
 
     /// The operator's client that talks to node `n` alone.
@@ -167,7 +167,7 @@ impl Cluster {
         let csr = folder.create_csr().unwrap();
         let joined = self.join_at_leader(token, &csr, None).await?;
         joined.store(&folder).unwrap();
-        patient_client(folder.path())
+        retrying_client(folder.path())
     }
 
     /// Asks each node in turn, since on a busy machine the first may lose its leadership.
@@ -177,7 +177,7 @@ impl Cluster {
         csr_der: &[u8],
         addresses: Option<&NodeAddresses>,
     ) -> kms_client::Result<Joined> {
-        let ask_each = async || {
+        let try_each = async || {
             for node in &self.nodes {
                 let endpoint = &node.file.listen.join;
                 let answer = kms_client::join::join(endpoint, token, csr_der, addresses).await;
@@ -189,7 +189,7 @@ impl Cluster {
             }
             None
         };
-        testkit::wait::until_async("a leader answers the request to join", ask_each).await
+        testkit::wait::until_async("a leader answers the request to join", try_each).await
     }
 
     /// Writes where the nodes are into the operator's folder.
@@ -271,7 +271,7 @@ impl RunningNode {
 }
 
 /// Opens a client whose calls outlast the repeated elections of a busy machine.
-fn patient_client(dir: &Path) -> kms_client::Result<Client> {
+fn retrying_client(dir: &Path) -> kms_client::Result<Client> {
     Client::builder().dir(dir).deadline(TIMEOUT).open()
 }
 
