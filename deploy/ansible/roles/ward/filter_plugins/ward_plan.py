@@ -98,7 +98,10 @@ class Plan:
 
         for folder, free_mib in self.found["free_mib"].items():
             if free_mib < PACKAGE_FREE_MIB:
-                yield f"{folder} has {free_mib} MiB free, and the package needs {PACKAGE_FREE_MIB}."
+                yield (
+                    f"{folder} has {free_mib} MiB free, and the package needs {PACKAGE_FREE_MIB}: "
+                    "free some space."
+                )
 
     def _new_user_problems(self) -> Iterator[str]:
         uid = str(self.options["uid"])
