@@ -1,4 +1,4 @@
-//! What a caller needs to know of each unary RPC: `build.rs` writes it from the contract.
+//! What a caller needs to know of each unary RPC: `proto/codegen` writes it from the contract.
 
 use prost::Message;
 

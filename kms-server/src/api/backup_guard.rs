@@ -6,6 +6,7 @@ use std::time::Duration;
 use common::backup_warning::{BACKUP_WARNING_METADATA, BackupWarning};
 use common::error_detail::ErrorDetail;
 use common::reason::Reason;
+use futures::FutureExt;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::{sleep, timeout};
 use tonic::Response;
@@ -112,7 +113,7 @@ pub(crate) fn record_write(call: &RequestContext, applied: &Applied) {
 
 /// The response to a write, with a warning if it has made key material that no backup has.
 pub(crate) async fn respond<T>(call: &RequestContext, message: T) -> Response<T> {
-    let warning = Box::pin(wait_for_backup(call)).await;
+    let warning = wait_for_backup(call).boxed().await;
 
     let mut response = Response::new(message);
     if let Some(warning) = warning {

@@ -71,6 +71,7 @@ mod special_case;
 mod unknown;
 pub(crate) mod unseal;
 mod verb_modes;
+mod verb_service;
 pub(crate) mod verbs;
 mod wire_error;
 pub(crate) mod write_tasks;

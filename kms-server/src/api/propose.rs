@@ -2,6 +2,7 @@
 
 use common::reason::Reason;
 use envelope::id::KeyId;
+use futures::FutureExt;
 use ward_proto::v1::WriteOptions;
 
 use crate::api::approval_draft::{
@@ -241,7 +242,9 @@ pub(crate) async fn propose_recorded(
         add_note(record, "lockout=allowed".to_owned());
     }
 
-    let applied = propose_with_retries(call, intent, on_conflict, record, &mut decide).await?;
+    // Boxed, so that the compiler checks this large future once, and not for each verb.
+    let attempts = propose_with_retries(call, intent, on_conflict, record, &mut decide).boxed();
+    let applied = attempts.await?;
     backup_guard::record_write(call, &applied);
     Ok(applied)
 }

@@ -5,6 +5,7 @@ use std::future::Future;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use tonic::service::Routes;
 use tonic::transport::Server;
 use tonic_health::pb::health_server::HealthServer;
 use ward_proto::admin::v1::backup_service_server::BackupServiceServer;
@@ -16,6 +17,7 @@ use ward_proto::v1::watch_service_server::WatchServiceServer;
 use crate::api::context::{Api, NodeContext};
 use crate::api::middleware::Middleware;
 use crate::api::request_limits::IdentityRate;
+use crate::api::verb_service::VerbService;
 use crate::api::verbs;
 use crate::limits::{
     BATCH_BYTES_MAX, HEADERS_BYTES_HARD_MAX, JOIN_CONNECTION_AGE_MAX, JOIN_CONNECTION_GRACE,
@@ -34,8 +36,7 @@ pub(crate) async fn serve_api(
     let api = Api {
         node: Arc::clone(&node),
     };
-    let written_out = bounded()
-        .layer(Middleware::for_identities(node))
+    let written_out = Routes::default()
         .add_service(
             BatchServiceServer::new(api.clone())
                 .max_decoding_message_size(BATCH_BYTES_MAX)
@@ -49,8 +50,17 @@ pub(crate) async fn serve_api(
         .add_service(
             BackupServiceServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
         )
-        .add_service(HealthServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX));
-    verbs::add_services(written_out, &api)
+        .add_service(HealthServer::new(api).max_decoding_message_size(REQUEST_BYTES_MAX));
+
+    let mut router = written_out.into_axum_router();
+    for endpoint in verbs::ENDPOINTS {
+        let node = Arc::clone(&node);
+        router = router.route_service(endpoint.path, VerbService { node, endpoint });
+    }
+
+    bounded()
+        .layer(Middleware::for_identities(node))
+        .add_routes(router.into())
         .serve_with_incoming_shutdown(incoming, stop)
         .await
 }

@@ -50,29 +50,21 @@ pub(crate) enum ServedBy {
     Leader,
 }
 
-/// Makes the services of the table. Each has a header with its generated trait and server, where
-/// its verbs are served, and how large its requests are; and a row for each verb.
+/// Makes the services of the table. Each has a header with its generated module, where its verbs
+/// are served, and how large its requests are; and a row for each verb.
 macro_rules! services {
-    ($($package:ident::$module:ident::{$service:ident, $server:ident},
-    $served_by:ident, $max:ident {
-        $($method:ident($request:ident) -> $response:ident:
-            $mode:ident = $handler:path $(, then $then:path)?;)*
+    ($($package:ident::$module:ident, $served_by:ident, $max:ident {
+        $($request:ident: $mode:ident = $handler:path $(, then $then:path)?;)*
     })*) => {
-        $(
-            #[tonic::async_trait]
-            impl $package::$module::$service for Api {
-                $(async fn $method(
-                    &self,
-                    request: Request<$package::$request>,
-                ) -> Result<Response<$package::$response>, Status> {
-                    let call = RequestContext::begin(&self.node, &request)?;
-                    let request = request.into_inner();
-                    Ok(serve!($mode, $request, call, request, $handler $(, $then)?))
-                })*
-            }
-
-            $(approvable!($mode, $package, $request);)*
-        )*
+        pub(super) static ENDPOINTS: &[Endpoint] = &[$($(Endpoint {
+            path: $package::$request::PATH,
+            request_bytes_max: $max,
+            serve: |call, encoded| Box::pin(async move {
+                let request: $package::$request = verb_service::decode(encoded)?;
+                let response = serve!($mode, $request, call, request, $handler $(, $then)?);
+                Ok(verb_service::boxed::<$package::$request>(response))
+            }),
+        },)*)*];
 
         const SERVICES: &[Service] = &[$(Service {
             name: $package::$module::SERVICE_NAME,
@@ -84,14 +76,7 @@ macro_rules! services {
             },)*],
         },)*];
 
-        /// Adds the services of the table to a server.
-        pub(crate) fn add_services<L>(router: Router<L>, api: &Api) -> Router<L> {
-            router$(.add_service(
-                $package::$module::$server::new(api.clone())
-                    .max_decoding_message_size($max)
-                    .max_encoding_message_size(RESPONSE_BYTES_MAX),
-            ))*
-        }
+        $($(approvable!($mode, $package, $request);)*)*
     };
 }
 
@@ -112,7 +97,7 @@ macro_rules! serve {
     (Write, $message:ident, $call:ident, $request:ident, $handler:path $(, $then:path)?) => {{
         let call = Arc::new($call);
         let own = Arc::clone(&call);
-        let write = async move { $handler(&own, $request).await };
+        let write = async move { $handler(&own, $request).await }.boxed();
         let name = verb_name(stringify!($message));
         let written = call.node.writes.run(name, write).await?;
         $(let written = $then(&call, written).await?;)?

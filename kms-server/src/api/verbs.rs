@@ -1,4 +1,4 @@
-//! Every verb of the API in one table: its messages, its [`Mode`] and its handler.
+//! Every verb of the API in one table: its request, its [`Mode`] and its handler.
 //!
 //! A verb is added by a row here and a handler. Services with streams are written out where their
 //! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so are Join and Login,
@@ -6,312 +6,245 @@
 
 use std::sync::Arc;
 
+use futures::FutureExt;
 use prost::Message;
-use tonic::transport::server::Router;
-use tonic::{Request, Response, Status};
+use tonic::Response;
 use tonic_health::pb::health_server;
-use ward_proto::{admin::v1 as admin, v1};
+use ward_proto::{Rpc, admin::v1 as admin, v1};
 
 use crate::api::approval_draft::ApprovableRequest;
-use crate::api::context::Api;
 use crate::api::port_rules;
-use crate::api::request::RequestContext;
 use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
+use crate::api::verb_service::{self, Endpoint};
 use crate::api::{
     access, approvals, audit, authorities, backup_guard, backups, cluster, crypto, destructions,
     devices, documents, gateways, identities, keys, logins, policies, quotas, rewraps, routes,
     seals, secrets,
 };
-use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX, RESPONSE_BYTES_MAX};
+use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX};
 
 services! {
-    v1::crypto_service_server::{CryptoService, CryptoServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        encrypt(EncryptRequest) -> EncryptResponse: KeyUse = crypto::encrypt;
-        decrypt(DecryptRequest) -> DecryptResponse: KeyUse = crypto::decrypt;
-        re_encrypt(ReEncryptRequest) -> ReEncryptResponse: KeyUse = crypto::re_encrypt;
-        generate_data_key(GenerateDataKeyRequest) -> GenerateDataKeyResponse:
-            KeyUse = crypto::data_keys::generate_data_key;
-        generate_data_key_without_plaintext(GenerateDataKeyWithoutPlaintextRequest)
-            -> GenerateDataKeyWithoutPlaintextResponse:
-            KeyUse = crypto::data_keys::generate_wrapped;
-        unwrap_data_key(UnwrapDataKeyRequest) -> UnwrapDataKeyResponse:
-            KeyUse = crypto::data_keys::unwrap_data_key;
-        sign(SignRequest) -> SignResponse: KeyUse = crypto::signatures::sign;
-        verify(VerifyRequest) -> VerifyResponse: KeyUse = crypto::signatures::verify;
-        generate_mac(GenerateMacRequest) -> GenerateMacResponse:
-            KeyUse = crypto::signatures::generate_mac;
-        verify_mac(VerifyMacRequest) -> VerifyMacResponse: KeyUse = crypto::signatures::verify_mac;
-        generate_random(GenerateRandomRequest) -> GenerateRandomResponse:
-            KeyUse = crypto::data_keys::generate_random;
+    v1::crypto_service_server, Unsealed, REQUEST_BYTES_MAX {
+        EncryptRequest: KeyUse = crypto::encrypt;
+        DecryptRequest: KeyUse = crypto::decrypt;
+        ReEncryptRequest: KeyUse = crypto::re_encrypt;
+        GenerateDataKeyRequest: KeyUse = crypto::data_keys::generate_data_key;
+        GenerateDataKeyWithoutPlaintextRequest: KeyUse = crypto::data_keys::generate_wrapped;
+        UnwrapDataKeyRequest: KeyUse = crypto::data_keys::unwrap_data_key;
+        SignRequest: KeyUse = crypto::signatures::sign;
+        VerifyRequest: KeyUse = crypto::signatures::verify;
+        GenerateMacRequest: KeyUse = crypto::signatures::generate_mac;
+        VerifyMacRequest: KeyUse = crypto::signatures::verify_mac;
+        GenerateRandomRequest: KeyUse = crypto::data_keys::generate_random;
     }
-    v1::key_service_server::{KeyService, KeyServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        describe_key(DescribeKeyRequest) -> DescribeKeyResponse: Read = keys::reads::describe;
-        list_keys(ListKeysRequest) -> ListKeysResponse: Read = keys::reads::list;
-        get_public_key(GetPublicKeyRequest) -> GetPublicKeyResponse: Read = keys::reads::public_key;
-        list_aliases(ListAliasesRequest) -> ListAliasesResponse: Read = keys::aliases::list;
+
+    v1::key_service_server, Unsealed, REQUEST_BYTES_MAX {
+        DescribeKeyRequest: Read = keys::reads::describe;
+        ListKeysRequest: Read = keys::reads::list;
+        GetPublicKeyRequest: Read = keys::reads::public_key;
+        ListAliasesRequest: Read = keys::aliases::list;
     }
-    v1::device_service_server::{DeviceService, DeviceServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        describe_device(DescribeDeviceRequest) -> DescribeDeviceResponse:
-            Read = devices::reads::describe;
-        list_devices(ListDevicesRequest) -> ListDevicesResponse: Read = devices::reads::list;
+
+    v1::device_service_server, Unsealed, REQUEST_BYTES_MAX {
+        DescribeDeviceRequest: Read = devices::reads::describe;
+        ListDevicesRequest: Read = devices::reads::list;
     }
-    v1::certificate_service_server::{CertificateService, CertificateServiceServer},
-    Unsealed, REQUEST_BYTES_MAX {
-        issue_certificate(IssueCertificateRequest) -> IssueCertificateResponse:
-            Forward = identities::issue::issue;
-        report_stored_certificate(ReportStoredCertificateRequest)
-            -> ReportStoredCertificateResponse: Forward = identities::stored_certificate::report;
+
+    v1::certificate_service_server, Unsealed, REQUEST_BYTES_MAX {
+        IssueCertificateRequest: Forward = identities::issue::issue;
+        ReportStoredCertificateRequest: Forward = identities::stored_certificate::report;
     }
-    v1::cluster_service_server::{ClusterService, ClusterServiceServer},
-    Unsealed, REQUEST_BYTES_MAX {
-        get_cluster_status(GetClusterStatusRequest) -> GetClusterStatusResponse:
-            Status = routes::cluster_status::with_routes;
-        announce_gateway(AnnounceGatewayRequest) -> AnnounceGatewayResponse:
-            Forward = cluster::announce_gateway::announce;
-        list_authorities(ListAuthoritiesRequest) -> ListAuthoritiesResponse:
-            Status = authorities::read::list;
+
+    v1::cluster_service_server, Unsealed, REQUEST_BYTES_MAX {
+        GetClusterStatusRequest: Status = routes::cluster_status::with_routes;
+        AnnounceGatewayRequest: Forward = cluster::announce_gateway::announce;
+        ListAuthoritiesRequest: Status = authorities::read::list;
     }
-    v1::gateway_service_server::{GatewayService, GatewayServiceServer},
-    Unsealed, REQUEST_BYTES_MAX {
-        renew_lease(RenewLeaseRequest) -> RenewLeaseResponse: Read = gateways::containment::renew;
-        acknowledge_containment(AcknowledgeContainmentRequest) -> AcknowledgeContainmentResponse:
-            Forward = gateways::containment::acknowledge;
-        anchor_archive(AnchorArchiveRequest) -> AnchorArchiveResponse:
-            Forward = gateways::anchor::anchor;
-        report_orders(ReportOrdersRequest) -> ReportOrdersResponse:
-            Forward = gateways::orders::report;
-        report_run(ReportRunRequest) -> ReportRunResponse: Forward = gateways::runs::report;
+
+    v1::gateway_service_server, Unsealed, REQUEST_BYTES_MAX {
+        RenewLeaseRequest: Read = gateways::containment::renew;
+        AcknowledgeContainmentRequest: Forward = gateways::containment::acknowledge;
+        AnchorArchiveRequest: Forward = gateways::anchor::anchor;
+        ReportOrdersRequest: Forward = gateways::orders::report;
+        ReportRunRequest: Forward = gateways::runs::report;
     }
+
     // Gateways report and rewrap much in one request.
-    v1::rewrap_service_server::{RewrapService, RewrapServiceServer}, Unsealed, BATCH_BYTES_MAX {
-        report_archive(ReportArchiveRequest) -> ReportArchiveResponse:
-            Forward = rewraps::report::report;
-        rewrap_data_keys(RewrapDataKeysRequest) -> RewrapDataKeysResponse:
-            KeyUse = crypto::data_keys::rewrap;
+    v1::rewrap_service_server, Unsealed, BATCH_BYTES_MAX {
+        ReportArchiveRequest: Forward = rewraps::report::report;
+        RewrapDataKeysRequest: KeyUse = crypto::data_keys::rewrap;
     }
-    v1::route_service_server::{RouteService, RouteServiceServer}, Unsealed, BATCH_BYTES_MAX {
-        get_route_table(GetRouteTableRequest) -> GetRouteTableResponse:
-            Read = routes::follow::table;
-        report_routes(ReportRoutesRequest) -> ReportRoutesResponse:
-            Forward = routes::follow::report;
-        get_port_rules(GetPortRulesRequest) -> GetPortRulesResponse: Read = port_rules::get;
+
+    v1::route_service_server, Unsealed, BATCH_BYTES_MAX {
+        GetRouteTableRequest: Read = routes::follow::table;
+        ReportRoutesRequest: Forward = routes::follow::report;
+        GetPortRulesRequest: Read = port_rules::get;
     }
-    v1::document_service_server::{DocumentService, DocumentServiceServer},
-    Unsealed, REQUEST_BYTES_MAX {
-        list_documents(ListDocumentsRequest) -> ListDocumentsResponse: Read = documents::list;
+
+    v1::document_service_server, Unsealed, REQUEST_BYTES_MAX {
+        ListDocumentsRequest: Read = documents::list;
     }
-    v1::secret_service_server::{SecretService, SecretServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        list_secrets(ListSecretsRequest) -> ListSecretsResponse: Read = secrets::list::list;
-        read_secret(ReadSecretRequest) -> ReadSecretResponse: KeyUse = crypto::read_secret::read;
+
+    v1::secret_service_server, Unsealed, REQUEST_BYTES_MAX {
+        ListSecretsRequest: Read = secrets::list::list;
+        ReadSecretRequest: KeyUse = crypto::read_secret::read;
     }
-    v1::access_service_server::{AccessService, AccessServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        review_access(ReviewAccessRequest) -> ReviewAccessResponse: Read = access::review;
-        record_view(RecordViewRequest) -> RecordViewResponse: Read = access::record_view;
-        authorize_archive_listing(AuthorizeArchiveListingRequest)
-            -> AuthorizeArchiveListingResponse: KeyUse = crypto::archive_listing::authorize;
-        list_own_privileges(ListOwnPrivilegesRequest) -> ListOwnPrivilegesResponse:
-            Read = access::own_privileges;
-        list_refused_identities(ListRefusedIdentitiesRequest) -> ListRefusedIdentitiesResponse:
-            Read = access::refused_identities;
+
+    v1::access_service_server, Unsealed, REQUEST_BYTES_MAX {
+        ReviewAccessRequest: Read = access::review;
+        RecordViewRequest: Read = access::record_view;
+        AuthorizeArchiveListingRequest: KeyUse = crypto::archive_listing::authorize;
+        ListOwnPrivilegesRequest: Read = access::own_privileges;
+        ListRefusedIdentitiesRequest: Read = access::refused_identities;
     }
-    v1::audit_service_server::{AuditService, AuditServiceServer}, Unsealed, REQUEST_BYTES_MAX {
-        list_audit_files(ListAuditFilesRequest) -> ListAuditFilesResponse: Read = audit::list;
-        read_audit_file(ReadAuditFileRequest) -> ReadAuditFileResponse: Read = audit::read;
-        read_audit_anchors(ReadAuditAnchorsRequest) -> ReadAuditAnchorsResponse:
-            Read = audit::anchors;
-        read_archive_anchors(ReadArchiveAnchorsRequest) -> ReadArchiveAnchorsResponse:
-            Read = audit::archives;
+
+    v1::audit_service_server, Unsealed, REQUEST_BYTES_MAX {
+        ListAuditFilesRequest: Read = audit::list;
+        ReadAuditFileRequest: Read = audit::read;
+        ReadAuditAnchorsRequest: Read = audit::anchors;
+        ReadArchiveAnchorsRequest: Read = audit::archives;
     }
-    admin::key_admin_service_server::{KeyAdminService, KeyAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        create_key(CreateKeyRequest) -> CreateKeyResponse: Write = keys::create::create;
-        create_typed_key(CreateTypedKeyRequest) -> CreateTypedKeyResponse:
-            Write = keys::create::create_typed;
-        rotate_key(RotateKeyRequest) -> RotateKeyResponse:
-            Write = keys::changes::rotate;
-        enable_key(EnableKeyRequest) -> EnableKeyResponse: Write = keys::changes::enable;
-        disable_key(DisableKeyRequest) -> DisableKeyResponse: Write = keys::changes::disable;
-        enable_key_version(EnableKeyVersionRequest) -> EnableKeyVersionResponse:
-            Write = keys::changes::enable_version;
-        disable_key_version(DisableKeyVersionRequest) -> DisableKeyVersionResponse:
-            Write = keys::changes::disable_version;
-        set_key_minimum(SetKeyMinimumRequest) -> SetKeyMinimumResponse:
-            Write = keys::changes::set_minimum;
-        set_key_labels(SetKeyLabelsRequest) -> SetKeyLabelsResponse:
-            Write = keys::changes::set_labels;
-        set_key_rotation(SetKeyRotationRequest) -> SetKeyRotationResponse:
-            Write = keys::changes::set_rotation;
-        get_import_parameters(GetImportParametersRequest) -> GetImportParametersResponse:
-            Write = keys::import::parameters;
-        import_key(ImportKeyRequest) -> ImportKeyResponse: Write = keys::import::import;
-        put_alias(PutAliasRequest) -> PutAliasResponse: Write = keys::aliases::put;
-        delete_alias(DeleteAliasRequest) -> DeleteAliasResponse: Write = keys::aliases::delete;
+
+    admin::key_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        CreateKeyRequest: Write = keys::create::create;
+        CreateTypedKeyRequest: Write = keys::create::create_typed;
+        RotateKeyRequest: Write = keys::changes::rotate;
+        EnableKeyRequest: Write = keys::changes::enable;
+        DisableKeyRequest: Write = keys::changes::disable;
+        EnableKeyVersionRequest: Write = keys::changes::enable_version;
+        DisableKeyVersionRequest: Write = keys::changes::disable_version;
+        SetKeyMinimumRequest: Write = keys::changes::set_minimum;
+        SetKeyLabelsRequest: Write = keys::changes::set_labels;
+        SetKeyRotationRequest: Write = keys::changes::set_rotation;
+        GetImportParametersRequest: Write = keys::import::parameters;
+        ImportKeyRequest: Write = keys::import::import;
+        PutAliasRequest: Write = keys::aliases::put;
+        DeleteAliasRequest: Write = keys::aliases::delete;
     }
-    admin::device_admin_service_server::{DeviceAdminService, DeviceAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        enroll_device(EnrollDeviceRequest) -> EnrollDeviceResponse:
-            Write = devices::changes::enroll;
-        move_device(MoveDeviceRequest) -> MoveDeviceResponse: Write = devices::changes::move_to;
-        update_device(UpdateDeviceRequest) -> UpdateDeviceResponse:
-            Write = devices::lifecycle::update;
-        retire_device(RetireDeviceRequest) -> RetireDeviceResponse:
-            Write = devices::lifecycle::retire;
-        contain_device(ContainDeviceRequest) -> ContainDeviceResponse:
+
+    admin::device_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        EnrollDeviceRequest: Write = devices::changes::enroll;
+        MoveDeviceRequest: Write = devices::changes::move_to;
+        UpdateDeviceRequest: Write = devices::lifecycle::update;
+        RetireDeviceRequest: Write = devices::lifecycle::retire;
+        ContainDeviceRequest:
             Write = devices::containment::contain, then devices::containment::wait_contained;
-        release_device(ReleaseDeviceRequest) -> ReleaseDeviceResponse:
-            Write = devices::containment::release;
-        revoke_device(RevokeDeviceRequest) -> RevokeDeviceResponse:
+        ReleaseDeviceRequest: Write = devices::containment::release;
+        RevokeDeviceRequest:
             Write = devices::containment::revoke, then devices::containment::wait_revoked;
-        set_offline_allowance(SetOfflineAllowanceRequest) -> SetOfflineAllowanceResponse:
-            Write = devices::containment::set_allowance;
-        describe_containment(DescribeContainmentRequest) -> DescribeContainmentResponse:
-            Read = devices::containment::describe;
+        SetOfflineAllowanceRequest: Write = devices::containment::set_allowance;
+        DescribeContainmentRequest: Read = devices::containment::describe;
     }
-    admin::gateway_admin_service_server::{GatewayAdminService, GatewayAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        revoke_gateway(RevokeGatewayRequest) -> RevokeGatewayResponse:
-            Write = gateways::revoke::revoke;
-        confirm_gateway_off(ConfirmGatewayOffRequest) -> ConfirmGatewayOffResponse:
-            Write = gateways::revoke::confirm_off;
+
+    admin::gateway_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        RevokeGatewayRequest: Write = gateways::revoke::revoke;
+        ConfirmGatewayOffRequest: Write = gateways::revoke::confirm_off;
     }
-    admin::token_admin_service_server::{TokenAdminService, TokenAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        create_join_token(CreateJoinTokenRequest) -> CreateJoinTokenResponse:
-            Write = identities::create_token::create;
+
+    admin::token_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        CreateJoinTokenRequest: Write = identities::create_token::create;
     }
-    admin::identity_admin_service_server::{IdentityAdminService, IdentityAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        list_identities(ListIdentitiesRequest) -> ListIdentitiesResponse:
-            Read = identities::manage::list;
-        revoke_identity(RevokeIdentityRequest) -> RevokeIdentityResponse:
-            Write = identities::manage::revoke;
-        set_operator_roles(SetOperatorRolesRequest) -> SetOperatorRolesResponse:
-            Write = identities::manage::set_roles;
-        set_operator_end(SetOperatorEndRequest) -> SetOperatorEndResponse:
-            Write = identities::operator_keys::set_end;
-        declare_key_protection(DeclareKeyProtectionRequest) -> DeclareKeyProtectionResponse:
-            Write = identities::operator_keys::declare_protection;
+
+    admin::identity_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        ListIdentitiesRequest: Read = identities::manage::list;
+        RevokeIdentityRequest: Write = identities::manage::revoke;
+        SetOperatorRolesRequest: Write = identities::manage::set_roles;
+        SetOperatorEndRequest: Write = identities::operator_keys::set_end;
+        DeclareKeyProtectionRequest: Write = identities::operator_keys::declare_protection;
     }
-    admin::login_admin_service_server::{LoginAdminService, LoginAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        set_login_provider(SetLoginProviderRequest) -> SetLoginProviderResponse:
-            Write = logins::provider::set;
-        describe_login_provider(DescribeLoginProviderRequest) -> DescribeLoginProviderResponse:
-            Read = logins::provider::describe;
-        delete_login_provider(DeleteLoginProviderRequest) -> DeleteLoginProviderResponse:
-            Write = logins::provider::delete;
-        list_logins(ListLoginsRequest) -> ListLoginsResponse: Read = logins::sessions::list;
-        logout(LogoutRequest) -> LogoutResponse: Write = logins::sessions::log_out;
+
+    admin::login_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        SetLoginProviderRequest: Write = logins::provider::set;
+        DescribeLoginProviderRequest: Read = logins::provider::describe;
+        DeleteLoginProviderRequest: Write = logins::provider::delete;
+        ListLoginsRequest: Read = logins::sessions::list;
+        LogoutRequest: Write = logins::sessions::log_out;
     }
-    admin::route_admin_service_server::{RouteAdminService, RouteAdminServiceServer},
-    Leader, BATCH_BYTES_MAX {
-        change_routes(ChangeRoutesRequest) -> ChangeRoutesResponse: Write = routes::change::change;
-        end_outdated_flows(EndOutdatedFlowsRequest) -> EndOutdatedFlowsResponse:
-            Write = routes::change::end_outdated_flows;
-        change_reverse_route(ChangeReverseRouteRequest) -> ChangeReverseRouteResponse:
-            Write = routes::reverse_change::change;
-        check_routes(CheckRoutesRequest) -> CheckRoutesResponse: Read = routes::change::check;
-        list_routes(ListRoutesRequest) -> ListRoutesResponse: Read = routes::list::list;
+
+    admin::route_admin_service_server, Leader, BATCH_BYTES_MAX {
+        ChangeRoutesRequest: Write = routes::change::change;
+        EndOutdatedFlowsRequest: Write = routes::change::end_outdated_flows;
+        ChangeReverseRouteRequest: Write = routes::reverse_change::change;
+        CheckRoutesRequest: Read = routes::change::check;
+        ListRoutesRequest: Read = routes::list::list;
     }
-    admin::document_admin_service_server::{DocumentAdminService, DocumentAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        put_document(PutDocumentRequest) -> PutDocumentResponse: Write = documents::put;
-        delete_document(DeleteDocumentRequest) -> DeleteDocumentResponse: Write = documents::delete;
+
+    admin::document_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        PutDocumentRequest: Write = documents::put;
+        DeleteDocumentRequest: Write = documents::delete;
     }
-    admin::secret_admin_service_server::{SecretAdminService, SecretAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        put_secret(PutSecretRequest) -> PutSecretResponse:
-            Write = secrets::changes::put;
-        add_secret_version(AddSecretVersionRequest) -> AddSecretVersionResponse:
-            Write = secrets::changes::add_version;
-        generate_secret(GenerateSecretRequest) -> GenerateSecretResponse:
-            Write = secrets::changes::generate;
-        update_secret(UpdateSecretRequest) -> UpdateSecretResponse:
-            Write = secrets::changes::update;
-        delete_secret(DeleteSecretRequest) -> DeleteSecretResponse:
-            Write = secrets::deletion::delete;
-        delete_secret_versions(DeleteSecretVersionsRequest) -> DeleteSecretVersionsResponse:
-            Write = secrets::deletion::delete_versions;
-        undelete_secret(UndeleteSecretRequest) -> UndeleteSecretResponse:
-            Write = secrets::deletion::undelete;
-        erase_secret(EraseSecretRequest) -> EraseSecretResponse: Write = secrets::deletion::erase;
-        configure_secret(ConfigureSecretRequest) -> ConfigureSecretResponse:
-            Write = secrets::changes::configure;
+
+    admin::secret_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        PutSecretRequest: Write = secrets::changes::put;
+        AddSecretVersionRequest: Write = secrets::changes::add_version;
+        GenerateSecretRequest: Write = secrets::changes::generate;
+        UpdateSecretRequest: Write = secrets::changes::update;
+        DeleteSecretRequest: Write = secrets::deletion::delete;
+        DeleteSecretVersionsRequest: Write = secrets::deletion::delete_versions;
+        UndeleteSecretRequest: Write = secrets::deletion::undelete;
+        EraseSecretRequest: Write = secrets::deletion::erase;
+        ConfigureSecretRequest: Write = secrets::changes::configure;
     }
-    admin::cluster_admin_service_server::{ClusterAdminService, ClusterAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        remove_node(RemoveNodeRequest) -> RemoveNodeResponse: Write = cluster::remove_node::remove;
-        transfer_leadership(TransferLeadershipRequest) -> TransferLeadershipResponse:
-            Task = cluster::transfer::transfer;
-        set_archive_format(SetArchiveFormatRequest) -> SetArchiveFormatResponse:
-            Write = cluster::archive_format::set;
+
+    admin::cluster_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        RemoveNodeRequest: Write = cluster::remove_node::remove;
+        TransferLeadershipRequest: Task = cluster::transfer::transfer;
+        SetArchiveFormatRequest: Write = cluster::archive_format::set;
     }
-    admin::policy_admin_service_server::{PolicyAdminService, PolicyAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        put_policy(PutPolicyRequest) -> PutPolicyResponse: Write = policies::put;
-        delete_policy(DeletePolicyRequest) -> DeletePolicyResponse: Write = policies::delete;
-        list_policies(ListPoliciesRequest) -> ListPoliciesResponse: Read = policies::list;
-        describe_policy(DescribePolicyRequest) -> DescribePolicyResponse: Read = policies::describe;
-        explain_decision(ExplainDecisionRequest) -> ExplainDecisionResponse:
-            Read = policies::explain;
+
+    admin::policy_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        PutPolicyRequest: Write = policies::put;
+        DeletePolicyRequest: Write = policies::delete;
+        ListPoliciesRequest: Read = policies::list;
+        DescribePolicyRequest: Read = policies::describe;
+        ExplainDecisionRequest: Read = policies::explain;
     }
-    admin::approval_admin_service_server::{ApprovalAdminService, ApprovalAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        list_approvals(ListApprovalsRequest) -> ListApprovalsResponse: Read = approvals::list;
-        describe_approval(DescribeApprovalRequest) -> DescribeApprovalResponse:
-            Read = approvals::describe;
-        approve_request(ApproveRequestRequest) -> ApproveRequestResponse:
-            Write = approvals::approve;
-        reject_request(RejectRequestRequest) -> RejectRequestResponse: Write = approvals::reject;
+
+    admin::approval_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        ListApprovalsRequest: Read = approvals::list;
+        DescribeApprovalRequest: Read = approvals::describe;
+        ApproveRequestRequest: Write = approvals::approve;
+        RejectRequestRequest: Write = approvals::reject;
     }
-    admin::quota_admin_service_server::{QuotaAdminService, QuotaAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        put_quota(PutQuotaRequest) -> PutQuotaResponse: Write = quotas::put;
-        list_quotas(ListQuotasRequest) -> ListQuotasResponse: Read = quotas::list;
-        delete_quota(DeleteQuotaRequest) -> DeleteQuotaResponse: Write = quotas::delete;
+
+    admin::quota_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        PutQuotaRequest: Write = quotas::put;
+        ListQuotasRequest: Read = quotas::list;
+        DeleteQuotaRequest: Write = quotas::delete;
     }
-    admin::rewrap_admin_service_server::{RewrapAdminService, RewrapAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        start_rewrap(StartRewrapRequest) -> StartRewrapResponse: Write = rewraps::start;
-        cancel_rewrap(CancelRewrapRequest) -> CancelRewrapResponse: Write = rewraps::cancel;
-        read_census(ReadCensusRequest) -> ReadCensusResponse: Read = rewraps::census;
+
+    admin::rewrap_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        StartRewrapRequest: Write = rewraps::start;
+        CancelRewrapRequest: Write = rewraps::cancel;
+        ReadCensusRequest: Read = rewraps::census;
     }
-    admin::seal_admin_service_server::{SealAdminService, SealAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        list_seals(ListSealsRequest) -> ListSealsResponse: Read = seals::read::list;
-        add_seal(AddSealRequest) -> AddSealResponse: Write = seals::changes::add;
-        prove_seal(ProveSealRequest) -> ProveSealResponse: Task = seals::changes::prove;
-        remove_seal(RemoveSealRequest) -> RemoveSealResponse: Write = seals::changes::remove;
-        rotate_key_ring(RotateKeyRingRequest) -> RotateKeyRingResponse:
-            Write = seals::changes::rotate;
-        seal_cluster(SealClusterRequest) -> SealClusterResponse: Write = seals::manual::seal;
-        unseal_cluster(UnsealClusterRequest) -> UnsealClusterResponse:
-            Write = seals::manual::unseal;
+
+    admin::seal_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        ListSealsRequest: Read = seals::read::list;
+        AddSealRequest: Write = seals::changes::add;
+        ProveSealRequest: Task = seals::changes::prove;
+        RemoveSealRequest: Write = seals::changes::remove;
+        RotateKeyRingRequest: Write = seals::changes::rotate;
+        SealClusterRequest: Write = seals::manual::seal;
+        UnsealClusterRequest: Write = seals::manual::unseal;
     }
-    admin::backup_admin_service_server::{BackupAdminService, BackupAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        list_backups(ListBackupsRequest) -> ListBackupsResponse: Read = backups::list::list;
-        confirm_backup(ConfirmBackupRequest) -> ConfirmBackupResponse:
-            Write = backups::list::confirm;
-        delete_backup(DeleteBackupRequest) -> DeleteBackupResponse: Write = backups::list::delete;
+
+    admin::backup_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        ListBackupsRequest: Read = backups::list::list;
+        ConfirmBackupRequest: Write = backups::list::confirm;
+        DeleteBackupRequest: Write = backups::list::delete;
     }
-    admin::destruction_admin_service_server::
-    {DestructionAdminService, DestructionAdminServiceServer}, Leader, REQUEST_BYTES_MAX {
-        schedule_destruction(ScheduleDestructionRequest) -> ScheduleDestructionResponse:
-            Write = destructions::changes::schedule;
-        cancel_destruction(CancelDestructionRequest) -> CancelDestructionResponse:
-            Write = destructions::changes::cancel;
-        describe_destructions(DescribeDestructionsRequest) -> DescribeDestructionsResponse:
-            Read = destructions::status::describe;
+
+    admin::destruction_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        ScheduleDestructionRequest: Write = destructions::changes::schedule;
+        CancelDestructionRequest: Write = destructions::changes::cancel;
+        DescribeDestructionsRequest: Read = destructions::status::describe;
     }
-    admin::authority_admin_service_server::{AuthorityAdminService, AuthorityAdminServiceServer},
-    Leader, REQUEST_BYTES_MAX {
-        describe_authority_rotation(DescribeAuthorityRotationRequest)
-            -> DescribeAuthorityRotationResponse: Read = authorities::read::describe;
-        change_authority(ChangeAuthorityRequest) -> ChangeAuthorityResponse:
-            Write = authorities::change::change, then backup_guard::wait_saved;
-        create_authority_csr(CreateAuthorityCsrRequest) -> CreateAuthorityCsrResponse:
-            Read = authorities::read::create_csr;
+
+    admin::authority_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        DescribeAuthorityRotationRequest: Read = authorities::read::describe;
+        ChangeAuthorityRequest: Write = authorities::change::change, then backup_guard::wait_saved;
+        CreateAuthorityCsrRequest: Read = authorities::read::create_csr;
     }
 }
 
