@@ -263,15 +263,19 @@ async fn an_order_waits_for_the_group_and_once_for_a_group_that_the_device_has_l
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_metrics_count_the_devices_whose_gateways_are_revoked() {
+async fn status_and_metrics_show_the_devices_whose_gateways_are_revoked() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     beds(&cluster).await;
     cluster.enlist(Role::Gateway, "edge").await;
     operator.move_device("free", Some("edge")).await.unwrap();
 
+    let unserved = ["bed-1", "edge"];
     for (gateway, devices) in [("box-1", 0), ("box-1b", 1), ("edge", 2)] {
         operator.revoke_gateway(gateway).await.unwrap();
+
+        let report = operator.cluster_report().await.unwrap();
+        assert_eq!(report.groups.unserved(), &unserved[..devices]);
 
         // The nodes of this process share their gauges, so another test's value may come first.
         let line = format!("\nward_devices_without_gateway {devices}\n");
@@ -281,6 +285,10 @@ async fn the_metrics_count_the_devices_whose_gateways_are_revoked() {
         })
         .await;
     }
+
+    operator.move_device("free", Some("bed-2")).await.unwrap();
+    let report = operator.cluster_report().await.unwrap();
+    assert_eq!(report.groups.unserved(), ["bed-1"]);
     cluster.stop().await;
 }
 

@@ -177,7 +177,7 @@ impl Health {
         Status::observed("each reported that it serves its devices", Some(age), age)
     }
 
-    /// All gateways as a whole, which is also bad while the devices of a group have none.
+    /// All gateways as a whole, which is also bad while the devices of an edge or group have none.
     pub fn all_gateways(&self) -> Status {
         let mut ids = Vec::new();
         let mut unserved = Vec::new();
@@ -201,8 +201,6 @@ impl Health {
         if let Status::Bad { cause: other, .. } = gateways {
             cause = format!("{cause}; {other}");
         }
-        let remedy =
-            "add one with `ward token add ID --role edge --group GROUP`, or move the devices";
-        Status::bad(cause, remedy)
+        Status::bad(cause, Problem::GroupUnserved.remedy())
     }
 }

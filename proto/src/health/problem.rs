@@ -46,7 +46,7 @@ pub enum Problem {
     /// What the nodes postpone, each with what to do.
     DeletionsPostponed(BTreeSet<String>),
 
-    /// The group has devices, and no gateway that is not revoked.
+    /// An edge or group has devices, and no gateway that is not revoked.
     GroupUnserved,
     /// No node that answers has granted the gateway a lease since that node started.
     LeaseUnknown,
@@ -168,6 +168,10 @@ impl Problem {
             Self::DiskLow(_) | Self::DiskFull(_) => DISK_REMEDY,
             Self::NoBackupSchedule => "add [backup] to the node.toml of every node",
             Self::GatewayFailing(_) if self.is_identity_shared() => SHARED_IDENTITY_REMEDY,
+            Self::GroupUnserved => {
+                "enrol one with that id or group (`ward token add --help`), or move or retire \
+                 the devices"
+            }
             Self::LeaseUnknown => "start it, or revoke it if it is out of use",
             Self::FirewallUnconfirmed(_) => "enable ward-gateway-rules-follow on its host",
             Self::ConditionUnreported => "upgrade it, so that it reports its condition",
@@ -202,7 +206,7 @@ impl fmt::Display for Problem {
             Self::NodeCatchingUp { .. } => "it is catching up, and has no vote yet",
             Self::DeletionsPostponed(all) => &format!("postponed: {}", joined(all, "; ")),
 
-            Self::GroupUnserved => "the devices of this group have no gateway",
+            Self::GroupUnserved => "its devices have no gateway",
             Self::LeaseUnknown => "no node that answers knows of a lease",
             Self::LeaseUnconfirmed => "not heard from since a node or the leader changed",
             Self::LeaseExpired(since) => &format!(

@@ -13,8 +13,8 @@ use futures::stream::FuturesUnordered;
 use ward_proto::health::{UnassignedAddresses, gateway_runs};
 use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
-    Ailment, GatewayHealth, GatewayStatus, GetClusterStatusRequest, GetClusterStatusResponse,
-    LeaderContact, ManualSeal, NodeRole, NodeStatus,
+    Ailment, EdgeGroup, GatewayHealth, GatewayStatus, GetClusterStatusRequest,
+    GetClusterStatusResponse, LeaderContact, ManualSeal, NodeRole, NodeStatus,
 };
 
 use super::{address_conflicts, assess, certificates, clones, health, node_status, security};
@@ -47,6 +47,9 @@ pub(crate) async fn status(
     call.node.replica.read(|index| {
         let Some(own) = member_scope::group_of(index, &call.caller) else {
             status.groups = member_scope::groups(index);
+            if is_for_operations(call) {
+                status.groups.extend(missing_edges(index));
+            }
             return;
         };
         let is_other = |id: &str| index.group_of(id).is_some_and(|group| group != own);
@@ -61,6 +64,18 @@ pub(crate) async fn status(
         backups::unsaved::name_keys(call, backups).await;
     }
     Ok(status)
+}
+
+/// The edges without a group that have devices, and are revoked or not enrolled. Each is reported
+/// as a group without gateways, since the list of gateways lacks it.
+fn missing_edges(index: &Index) -> impl Iterator<Item = EdgeGroup> {
+    let names = index.devices_without_gateway().into_keys();
+    names
+        .filter(|name| !index.is_group(name))
+        .map(|name| EdgeGroup {
+            name: name.to_owned(),
+            ..EdgeGroup::default()
+        })
 }
 
 /// Whether the caller gets the whole status. A node gets all of it from its peers anyway, and its

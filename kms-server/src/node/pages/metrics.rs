@@ -1,6 +1,5 @@
 //! The Prometheus page: counters of the process, and gauges that are read for each request.
 
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use super::status_cache::StatusCache;
 use crate::api::cluster;
 use crate::api::context::NodeContext;
 use crate::raft::ReplicaRole;
-use crate::state::{DeviceState, Index};
+use crate::state::Index;
 
 /// Installs the recorder, once a process; several nodes in one process (as in tests) share it.
 pub(super) fn install() {
@@ -137,15 +136,7 @@ fn gateway_hosts(node: &NodeContext, status: &GetClusterStatusResponse) {
 
 /// A revoked gateway has no gauge any more, although its devices still wait for one.
 fn devices_without_gateway(index: &Index) -> u64 {
-    let mut by_edge: BTreeMap<&str, u64> = BTreeMap::new();
-    for device in index.devices("") {
-        if device.state == DeviceState::Active && !device.gateway.is_empty() {
-            *by_edge.entry(&device.gateway).or_default() += 1;
-        }
-    }
-
-    let unserved = by_edge.iter().filter(|(edge, _)| !index.is_served(edge));
-    unserved.map(|(_, devices)| devices).sum()
+    index.devices_without_gateway().into_values().sum()
 }
 
 /// What the backups cover. The age is infinite until one is verified, so that one alarm is enough.

@@ -8,8 +8,8 @@ use common::document::DocumentKind;
 
 use super::links::{LinkKind, path};
 use crate::{
-    DeviceRecord, DocumentKey, EntryRecord, FormerGroup, GatewayRole, IdentityState, Index, Record,
-    RecordId, Role, RouteKey,
+    DeviceRecord, DeviceState, DocumentKey, EntryRecord, FormerGroup, GatewayRole, IdentityState,
+    Index, Record, RecordId, Role, RouteKey,
 };
 
 impl Index {
@@ -121,6 +121,19 @@ impl Index {
     ) -> impl Iterator<Item = &'a DeviceRecord> + use<'a> {
         let ids = self.linked(LinkKind::Device, name);
         ids.filter_map(move |id| self.device(id))
+    }
+
+    /// The names that no accepted gateway serves, each with the number of its active devices.
+    pub fn devices_without_gateway(&self) -> BTreeMap<&str, u64> {
+        let mut by_name = BTreeMap::new();
+        for device in self.devices("") {
+            if device.state == DeviceState::Active && !device.gateway.is_empty() {
+                *by_name.entry(device.gateway.as_str()).or_default() += 1;
+            }
+        }
+
+        by_name.retain(|name, _| !self.is_served(name));
+        by_name
     }
 
     /// The reverse routes whose edge a gateway is, by device and service.
