@@ -4,7 +4,7 @@ use common::error::Error;
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::model::{BatchResult, DataKeyKind};
-use kms_client::{Batch, KeyStream};
+use kms_client::{Batch, Client, KeyStream};
 use net::identity::Role;
 
 use crate::harness::{Cluster, RunningNode};
@@ -153,8 +153,12 @@ async fn sealing_by_hand_applies_to_the_next_use_on_an_open_stream() {
     let none = EncryptionContext::new();
     operator.create_key("key").await.unwrap();
     let blob = operator.encrypt("key", b"x", &none).await.unwrap().blob;
-    let stream = operator.key_stream();
+
+    // A client retries until its deadline while nodes are sealed, and the harness sets a long one.
+    let builder = Client::builder().dir(cluster.dir.path().join("operator"));
+    let stream = builder.open().unwrap().key_stream();
     assert!(opened(&stream, &[&blob]).await[0].is_ok());
+
     operator.seal_cluster().await.unwrap();
     let mut batch = Batch::new();
     batch.decrypt(&blob, &none);
