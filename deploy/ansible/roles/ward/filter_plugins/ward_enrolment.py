@@ -74,8 +74,8 @@ def _replacement_problems(name: str, site: Table) -> Iterator[str]:
         yield (
             "This host still has a gateway's identity, which the playbook does not overwrite. If "
             "that is revoked, stop ward-gateway and rename /var/lib/ward/gateway. Do not delete "
-            "it: a core's has the archive. If an interrupted run has enrolled this host, leave out "
-            "ward_replace."
+            "it: on a core, it contains the archive. If an interrupted run has enrolled this host, "
+            "leave out ward_replace."
         )
 
 
