@@ -249,7 +249,11 @@ impl Change<'_> {
         };
         let behind: Vec<_> = former.iter().filter(is_behind).cloned().collect();
         rollout.pending.extend(behind);
+
+        // A revoked gateway is not listed: nobody waits for it, and it has applied nothing.
+        let accepted: BTreeSet<_> = list.gateways.iter().map(|it| &it.gateway_id).collect();
         let mut applied = &gateways_of(list, groups, &names) | &former;
+        applied.retain(|id| accepted.contains(id));
         applied.retain(|id| !rollout.pending.contains(id));
         applied.retain(|id| !rollout.errors.iter().any(|error| error.gateway == *id));
         let expected = &gateways_of(self.before, groups, &self.names()) & &applied;
