@@ -77,7 +77,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The edge gateway of some devices is revoked or not enrolled; see `ward device list`."
+          summary: "The edge gateway of some devices is revoked or has never started; see `ward cluster status`."
       - alert: WardGatewayCloned
         expr: ward_gateway_hosts > 1
         labels: {severity: warning}

@@ -39,7 +39,7 @@ impl EdgeGroups {
     }
 
     /// The groups that have devices, and no gateway that is not revoked. An operator's
-    /// cluster report also lists the edges without a group that are revoked or not enrolled.
+    /// cluster report also lists the edges without a group that are revoked or never started.
     #[must_use]
     pub fn unserved(&self) -> &[String] {
         &self.unserved

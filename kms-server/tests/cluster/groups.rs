@@ -267,7 +267,10 @@ async fn status_and_metrics_show_the_devices_whose_gateways_are_revoked() {
     let cluster = Cluster::of_one().await;
     let operator = cluster.operator();
     beds(&cluster).await;
-    cluster.enlist(Role::Gateway, "edge").await;
+    let edge = cluster.enlist(Role::Gateway, "edge").await;
+    edge.announce_gateway(GatewayRole::Edge, None)
+        .await
+        .unwrap();
     operator.move_device("free", Some("edge")).await.unwrap();
 
     let unserved = ["bed-1", "edge"];

@@ -4,7 +4,7 @@ use common::reason::Reason;
 use futures::future::join_all;
 use kms_client::Client;
 use kms_client::model::{
-    ContainLevel, EntryError, EntryName, EntryStatus, GatewayRole, OperatorRole, Route,
+    ContainLevel, EntryError, EntryName, EntryStatus, GatewayRole, NewDevice, OperatorRole, Route,
     RouteChanges, RouteReport, Service,
 };
 use net::identity::Role;
@@ -105,6 +105,48 @@ async fn report(gateway: &Client, errors: Vec<EntryError>) {
     };
     gateway.report_routes(&report).await.unwrap();
     gateway.renew_lease().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_edge_counts_only_once_it_has_started() {
+    let site = Site::new().await;
+    let operator = &site.admin;
+    report(&site.core, Vec::new()).await;
+    report(&site.edges[0], Vec::new()).await;
+    let is_pending = async || site.status().await.pending.contains(&"edge-1".to_owned());
+    let groups = async || operator.cluster_report().await.unwrap().groups;
+
+    operator.revoke_gateway("edge-1").await.unwrap();
+    let edge = site.cluster.enlist_again(Role::Gateway, "edge-1").await;
+    assert!(is_pending().await);
+    assert_eq!(groups().await.unserved(), ["edge-1"]);
+
+    edge.announce_gateway(GatewayRole::Edge, None)
+        .await
+        .unwrap();
+    report(&edge, Vec::new()).await;
+    assert!(!is_pending().await);
+    assert!(groups().await.unserved().is_empty());
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_device_is_assigned_to_a_core() {
+    let site = Site::new().await;
+    let operator = &site.admin;
+    let device_at = |gateway: &str| NewDevice {
+        id: "pump-1".into(),
+        gateway: Some(gateway.into()),
+        ..NewDevice::default()
+    };
+
+    let enrolled = operator.enroll_device(&device_at("core-1")).await;
+    assert_eq!(enrolled.unwrap_err().reason(), Reason::InvalidArgument);
+
+    operator.enroll_device(&device_at("edge-1")).await.unwrap();
+    let moved = operator.move_device("pump-1", Some("core-1")).await;
+    assert_eq!(moved.unwrap_err().reason(), Reason::InvalidArgument);
+    site.cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,6 +3,7 @@
 //! Whether a containment is complete does not depend on this: the leader waits for
 //! acknowledgements, or until every lease must have ended.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use common::status::Status;
@@ -23,6 +24,13 @@ pub(super) fn assess(status: &GetClusterStatusResponse) -> Vec<(Subject, Verdict
         (Subject::Gateway(gateway.gateway_id.clone()), verdict)
     });
 
+    // A member that has not started since its enrolment is listed only in its group.
+    let announced: BTreeSet<_> = status.gateways.iter().map(|it| &it.gateway_id).collect();
+    let members = status.groups.iter().flat_map(|group| &group.gateway_ids);
+    let unannounced = members
+        .filter(|id| !announced.contains(id))
+        .map(|id| (Subject::Gateway(id.clone()), Problem::LeaseUnknown.into()));
+
     let unserved = status
         .groups
         .iter()
@@ -32,7 +40,7 @@ pub(super) fn assess(status: &GetClusterStatusResponse) -> Vec<(Subject, Verdict
         (Subject::Group(group.name.clone()), verdict)
     });
 
-    gateways.chain(groups).collect()
+    gateways.chain(unannounced).chain(groups).collect()
 }
 
 /// Whether a gateway is known to run, with or without faults: it has a lease, and neither starts

@@ -169,8 +169,8 @@ impl Problem {
             Self::NoBackupSchedule => "add [backup] to the node.toml of every node",
             Self::GatewayFailing(_) if self.is_identity_shared() => SHARED_IDENTITY_REMEDY,
             Self::GroupUnserved => {
-                "enrol one with that id or group (`ward token add --help`), or move or retire \
-                 the devices"
+                "enrol and start an edge (`ward token add ID --role edge`, for a group with \
+                 `--group GROUP`), or move or retire the devices"
             }
             Self::LeaseUnknown => "start it, or revoke it if it is out of use",
             Self::FirewallUnconfirmed(_) => "enable ward-gateway-rules-follow on its host",

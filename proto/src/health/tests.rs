@@ -255,6 +255,21 @@ fn a_group_without_a_gateway_is_a_fault() {
 }
 
 #[test]
+fn a_member_that_has_never_started_is_not_good() {
+    for (member, is_good) in [("edge", true), ("replacement", false)] {
+        let mut status = cluster(Some(report(1, true, &[])));
+        status.groups.push(v1::EdgeGroup {
+            name: "bed-1".to_owned(),
+            gateway_ids: vec![member.to_owned()],
+            ..v1::EdgeGroup::default()
+        });
+
+        let whole = Health::assess(&status, NOW_MS).all_gateways();
+        assert_eq!(whole.is_good(), is_good, "{whole}");
+    }
+}
+
+#[test]
 fn backups_are_good_only_if_one_is_verified_complete_and_reachable() {
     let severity = |verified_through_ms, unsaved_changes, failure: &str| {
         let mut status = cluster(None);

@@ -111,3 +111,43 @@ fn a_device_is_moved_with_its_route() {
     TcpStream::connect(after).unwrap_err();
     send_messages(before, &[message(2)]);
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn the_check_fails_until_the_devices_of_a_revoked_edge_are_moved() {
+    let (stack, _server) = with_lab();
+    let address = connect(&stack, "mon-1");
+    let check = || run(&stack, "cluster status --check --only gateways");
+
+    let edge = SecondEdge::start(&stack);
+    let there = free_address();
+    let line = format!("device move mon-1 --gateway edge-2 --listen {there} --wait=60");
+    wait_for("the move", || {
+        run(&stack, &line).status.success().then_some(())
+    });
+    assert_prints(run(&stack, "device add mon-2 --gateway edge-2"), &["mon-2"]);
+
+    drop(edge);
+    assert_prints(
+        run(&stack, "cluster revoke-gateway edge-2 --yes"),
+        &["edge-2"],
+    );
+    let line = format!("device move mon-1 --gateway edge --listen {address} --wait=60");
+    assert_prints(run(&stack, &line), &["in force at core, edge\n"]);
+    send_messages(address, &[message(1)]);
+
+    // mon-2 has no route in the cluster that could fail.
+    let failed = check();
+    let text = String::from_utf8_lossy(&failed.stdout);
+    assert_eq!(failed.status.code(), Some(1), "{text}");
+    assert!(
+        text.contains("edge-2: its devices have no gateway"),
+        "{text}"
+    );
+
+    let moved = run(&stack, "device move mon-2 --gateway edge");
+    assert!(String::from_utf8_lossy(&moved.stderr).contains("routes in files are not moved"));
+    wait_for("the check to pass", || {
+        check().status.success().then_some(())
+    });
+}

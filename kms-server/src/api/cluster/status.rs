@@ -66,8 +66,8 @@ pub(crate) async fn status(
     Ok(status)
 }
 
-/// The edges without a group that have devices, and are revoked or not enrolled. Each is reported
-/// as a group without gateways, since the list of gateways lacks it.
+/// The edges without a group that have devices, and are revoked or have never started. Each is
+/// reported as a group without gateways, since the list of gateways lacks it.
 fn missing_edges(index: &Index) -> impl Iterator<Item = EdgeGroup> {
     let names = index.devices_without_gateway().into_keys();
     names
@@ -257,9 +257,17 @@ pub(crate) fn outages_in(node: &NodeContext, status: &GetClusterStatusResponse) 
     let absent = status.gateways.iter().filter(|gateway| {
         !gateway.health.as_ref().is_some_and(gateway_runs) || is_cloned(&gateway.gateway_id)
     });
+    let mut absent: BTreeSet<_> = absent.map(|gateway| gateway.gateway_id.clone()).collect();
+
+    // Until a replacement starts, the report under its id is that of the revoked host.
+    node.replica.read(|index| {
+        let unannounced = index.unannounced_gateways();
+        let replacements = unannounced.filter(|id| index.route_report(id).is_some());
+        absent.extend(replacements.map(str::to_owned));
+    });
 
     Outages {
-        absent: absent.map(|gateway| gateway.gateway_id.clone()).collect(),
+        absent,
         unassigned: unassigned_addresses(node, status),
     }
 }

@@ -18,7 +18,7 @@ use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
 use crate::state::commands::{
     Command, CreateKey, EnrollDevice, MoveDevice, ReenrollDevice, RotateKey,
 };
-use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, KeyRecord, KeyType, Refusal};
+use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, GatewayRole, KeyRecord, KeyType, Refusal};
 
 pub(crate) async fn enroll(
     call: &RequestContext,
@@ -231,6 +231,11 @@ pub(crate) fn decide_move(
 
 fn check_gateway(call: &RequestContext, name: &str) -> Result<(), ApiError> {
     let replica = &call.node.replica;
+    if replica.read(|index| index.gateway_role(name)) == Some(GatewayRole::Core) {
+        let message = format!("{name} is a core gateway: name the device's edge gateway");
+        return Err(ApiError::invalid(message));
+    }
+
     let checked = replica.read(|index| member_scope::check_name(index, name));
     checked.map_err(|error| ApiError::invalid(error.to_string()))
 }

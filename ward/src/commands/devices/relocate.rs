@@ -18,7 +18,7 @@ use super::view::DeviceView;
 use crate::error::{Failure, Reason};
 use crate::known_device::known;
 use crate::notices::print_warnings;
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, print, print_note};
 use crate::reverse_routes;
 use crate::rollout::{WaitArgument, all_sources, roll_out, sources};
 
@@ -115,6 +115,12 @@ async fn move_device(
     }
     let gateway = Some(arguments.gateway.as_str()).filter(|gateway| !gateway.is_empty());
     let device = known(client, id, assign(client, id, gateway)).await?;
+    if let Some(edge) = gateway {
+        print_note(format_args!(
+            "routes in files are not moved: if {id} has a [[route]] at its former edge, add it to \
+             the gateway.toml of {edge}"
+        ));
+    }
     print(format, &DeviceView::from(device))
 }
 

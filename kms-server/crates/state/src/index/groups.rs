@@ -123,7 +123,7 @@ impl Index {
         ids.filter_map(move |id| self.device(id))
     }
 
-    /// The names that no accepted gateway serves, each with the number of its active devices.
+    /// The names at which no accepted edge has started, each with the number of its active devices.
     pub fn devices_without_gateway(&self) -> BTreeMap<&str, u64> {
         let mut by_name = BTreeMap::new();
         for device in self.devices("") {
@@ -132,8 +132,24 @@ impl Index {
             }
         }
 
-        by_name.retain(|name, _| !self.is_served(name));
+        by_name.retain(|name, _| !self.has_announced_edge(name));
         by_name
+    }
+
+    /// A gateway announces itself when it starts, and a revocation removes that announcement.
+    fn has_announced_edge(&self, name: &str) -> bool {
+        let ids = self.linked(LinkKind::Member, name).chain([name]);
+        let mut announced = ids.filter_map(|id| self.gateway(id));
+        announced.any(|it| it.role == GatewayRole::Edge && self.is_active_gateway(&it.gateway_id))
+    }
+
+    /// The accepted gateways that have not started since their enrolment.
+    pub fn unannounced_gateways(&self) -> impl Iterator<Item = &str> {
+        let groups = self.groups().into_iter();
+        let members = groups.flat_map(|group| self.linked(LinkKind::Member, group));
+
+        let all = members.chain(self.ungrouped_gateways());
+        all.filter(|id| self.gateway(id).is_none() && self.is_active_gateway(id))
     }
 
     /// The reverse routes whose edge a gateway is, by device and service.
