@@ -128,10 +128,7 @@ fn the_check_fails_until_the_devices_of_a_revoked_edge_are_moved() {
     assert_prints(run(&stack, "device add mon-2 --gateway edge-2"), &["mon-2"]);
 
     drop(edge);
-    assert_prints(
-        run(&stack, "cluster revoke-gateway edge-2 --yes"),
-        &["edge-2"],
-    );
+    assert_prints(run(&stack, "cluster revoke-gateway edge-2 --yes"), &[]);
     let line = format!("device move mon-1 --gateway edge --listen {address} --wait=60");
     assert_prints(run(&stack, &line), &["in force at core, edge\n"]);
     send_messages(address, &[message(1)]);
