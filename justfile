@@ -97,7 +97,7 @@ bench-gateway rounds="5" *args:
 
 # Screenshots of the console with a generated hospital, and the times of its table and search.
 screenshots devices="1000":
-    cargo build --release -p cluster-tests --no-default-features --bins
+    cargo build --release -p cluster-harness
     cargo build --release -p ward
     web-console/screenshots {{ devices }}
 
@@ -122,7 +122,7 @@ alias show := scenario
 # routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
 # fingerprints, collector-outage, kms-outage, hospital, siem, soak, sequences.
 scenario name *args:
-    cargo build --release -p cluster-tests --no-default-features --bins
+    cargo build --release -p cluster-harness
     cargo build --release -p ward
     target/release/scenario {{ name }} {{ args }}
 

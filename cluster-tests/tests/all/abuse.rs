@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario::abuse;
+use cluster_harness::scenario::abuse;
 
 /// Mutations: a core without a limit on handshakes, or an accept loop that ends without a
 /// descriptor.

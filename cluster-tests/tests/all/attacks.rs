@@ -3,13 +3,13 @@
 
 use std::path::Path;
 
-use cluster_tests::attack::fragments::{self, Cut, FirstReply};
-use cluster_tests::attack::http2::ATTACKS;
-use cluster_tests::attack::{GROWTH_MAX, NODE, TargetNode, api_config, bombs, joins, paths};
-use cluster_tests::peers::raw_http;
-use cluster_tests::process::descriptors;
-use cluster_tests::process::tool::path_text;
-use cluster_tests::process::wait;
+use cluster_harness::attack::fragments::{self, Cut, FirstReply};
+use cluster_harness::attack::http2::ATTACKS;
+use cluster_harness::attack::{GROWTH_MAX, NODE, TargetNode, api_config, bombs, joins, paths};
+use cluster_harness::peers::raw_http;
+use cluster_harness::process::descriptors;
+use cluster_harness::process::tool::path_text;
+use cluster_harness::process::wait;
 use http::Method;
 use net::identity::IdentityDir;
 use testkit::skip;

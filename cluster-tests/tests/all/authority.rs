@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::authority;
+use cluster_harness::scenario::authority;
 use testkit::builds;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");

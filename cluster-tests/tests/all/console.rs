@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use cluster_tests::scenario::hospital::{Case, Hospital, Size};
-use cluster_tests::stack::Plan;
+use cluster_harness::scenario::hospital::{Case, Hospital, Size};
+use cluster_harness::stack::Plan;
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");

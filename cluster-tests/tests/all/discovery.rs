@@ -9,9 +9,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, Receiver};
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::wait;
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::wait;
+use cluster_harness::stack::{Plan, Stack};
 use serde_json::{Value, json};
 use socket2::{Domain, Socket, Type};
 use testkit::skip;
@@ -116,7 +116,7 @@ fn a_stranger_at_a_route_is_listed_and_traffic_through_ward_is_not() {
     let dir = tempfile::tempdir().unwrap();
     let stack = Plan::new(WARD, dir.path().join("data")).nodes(1).start();
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
-    let listen = cluster_tests::process::ports::free_address();
+    let listen = cluster_harness::process::ports::free_address();
     for line in [
         format!(
             "service add lab --protocol tcp --upstream {} --wait=60",
@@ -270,7 +270,7 @@ impl Drop for Capture {
     fn drop(&mut self) {
         // Not SIGKILL, after which its dumpcap would go on.
         let pid = rustix::process::Pid::from_child(&self.tshark);
-        cluster_tests::process::service::signal(pid, rustix::process::Signal::TERM);
+        cluster_harness::process::service::signal(pid, rustix::process::Signal::TERM);
         drop(self.tshark.wait());
     }
 }

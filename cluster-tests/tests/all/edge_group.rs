@@ -6,10 +6,10 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use cluster_tests::peers::hl7;
-use cluster_tests::process::service::signal;
-use cluster_tests::process::wait;
-use cluster_tests::scenario::edge_failover::{self, EDGES, EdgeGroup, FLOATING, TOOLS};
+use cluster_harness::peers::hl7;
+use cluster_harness::process::service::signal;
+use cluster_harness::process::wait;
+use cluster_harness::scenario::edge_failover::{self, EDGES, EdgeGroup, FLOATING, TOOLS};
 use rustix::process::{Pid, Signal};
 use testkit::{builds, skip};
 

@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
-use cluster_tests::hosts::document::{Block, blocks};
-use cluster_tests::hosts::services::{Approver, Hosts};
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::{files, wait};
+use cluster_harness::hosts::document::{Block, blocks};
+use cluster_harness::hosts::services::{Approver, Hosts};
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::{files, wait};
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");

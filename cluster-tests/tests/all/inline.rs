@@ -17,7 +17,7 @@ mod reverse;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 
-use cluster_tests::process::wait;
+use cluster_harness::process::wait;
 
 use self::lab::{
     BOX, FOLLOW, GATEWAY, Lab, NODE, OPERATOR, PLANTED, SERVER, SERVER_V6, STATUS, send,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster_tests::scenario::kms_outage::{self, Plan};
+use cluster_harness::scenario::kms_outage::{self, Plan};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 

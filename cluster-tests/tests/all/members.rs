@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario::members::{self, Size};
+use cluster_harness::scenario::members::{self, Size};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use cluster_tests::scenario::recovery::{
+use cluster_harness::scenario::recovery::{
     Progress, backup_size, carving, cold_start, power_cuts, worst_day,
 };
 

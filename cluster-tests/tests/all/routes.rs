@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::{operator_week, outages, routes};
+use cluster_harness::scenario::{operator_week, outages, routes};
 use common::reason::Reason;
 use testkit::skip;
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use cluster_tests::scenario::soak::{self, Growth, Workload};
+use cluster_harness::scenario::soak::{self, Growth, Workload};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 const TIME: Duration = Duration::from_secs(1);

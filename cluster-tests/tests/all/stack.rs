@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use cluster_tests::scenario::fail_modes::{self, Cause};
-use cluster_tests::scenario::{self, contain, days, tls, unaccounted};
+use cluster_harness::scenario::fail_modes::{self, Cause};
+use cluster_harness::scenario::{self, contain, days, tls, unaccounted};
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
@@ -35,7 +35,7 @@ fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
 fn dicom_files_arrive_and_come_back_and_are_archived_as_messages() {
     let dir = folder();
     let Some(report) = scenario::dicom::run(Path::new(WARD), dir.path(), 5) else {
-        skip(cluster_tests::peers::dicom::TOOLS);
+        skip(cluster_harness::peers::dicom::TOOLS);
         return;
     };
     assert!(report.stored >= 3 && report.retrieved >= 2, "{report:?}");
@@ -180,7 +180,7 @@ fn every_key_is_there_after_stops_and_losses() {
     let dir = folder();
     let size = scenario::keys::Size {
         keys: 300,
-        timeout: cluster_tests::process::wait::DEADLINE,
+        timeout: cluster_harness::process::wait::DEADLINE,
     };
     let report = scenario::keys::run(Path::new(WARD), dir.path(), size, &mut |_| {});
     assert_eq!(report.stages.len(), 5);

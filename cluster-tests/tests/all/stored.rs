@@ -9,9 +9,9 @@ use std::process::{Command, Output};
 use std::sync::Arc;
 
 use archive::reader::{Archive, Filter, S3Store, Store};
-use cluster_tests::peers::sink::sink_server;
-use cluster_tests::process::wait;
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::peers::sink::sink_server;
+use cluster_harness::process::wait;
+use cluster_harness::stack::{Plan, Stack};
 use envelope::segment::segment_name;
 use s3_test_server::{Answers, S3Server};
 

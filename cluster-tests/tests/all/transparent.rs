@@ -18,10 +18,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Output, Stdio};
 use std::time::Duration;
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::programs::script;
-use cluster_tests::process::readiness::Ready;
-use cluster_tests::process::wait;
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::programs::script;
+use cluster_harness::process::readiness::Ready;
+use cluster_harness::process::wait;
 use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use net::identity::{Endpoint, IdentityDir, NodeId, Role, SpiffeId};
 use net::testing::Authority;

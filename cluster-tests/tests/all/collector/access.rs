@@ -1,7 +1,7 @@
 //! Who may report about which devices, and who may read.
 
-use cluster_tests::process::service::signal;
-use cluster_tests::scenario::hospital::gateway::{connect, enroll};
+use cluster_harness::process::service::signal;
+use cluster_harness::scenario::hospital::gateway::{connect, enroll};
 use collector_api::refusal::RefusalReason;
 use collector_api::{fact, v1};
 use common::reason::Reason;

@@ -1,6 +1,6 @@
 //! The generated hospital, small.
 
-use cluster_tests::scenario::hospital::{Case, Hospital, Size, measure};
+use cluster_harness::scenario::hospital::{Case, Hospital, Size, measure};
 use collector_api::v1;
 
 use crate::collector::site::{Site, folder, until};

@@ -6,8 +6,8 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
 
-use cluster_tests::scenario::hospital::gateway::{SimulatedGateway, connect};
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::scenario::hospital::gateway::{SimulatedGateway, connect};
+use cluster_harness::stack::{Plan, Stack};
 use collector_api::event::EventKind;
 use collector_api::v1::record::Event;
 use collector_api::{CollectorClient, v1};

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::Command;
 
-use cluster_tests::scenario::hospital::gateway::SimulatedGateway;
+use cluster_harness::scenario::hospital::gateway::SimulatedGateway;
 use collector_api::event::EventKind;
 use common::time::HOUR_MS;
 use testkit::skip;

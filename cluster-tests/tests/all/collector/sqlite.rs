@@ -61,7 +61,7 @@ async fn a_backup_during_reports_has_one_moment() {
             .stack
             .ward(&["collector", "run", "--config", config.to_str().unwrap()]);
         assert_eq!(
-            cluster_tests::process::tool::refusal(&refused).unwrap(),
+            cluster_harness::process::tool::refusal(&refused).unwrap(),
             reason
         );
         assert!(

@@ -4,8 +4,8 @@ use std::iter;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::cluster::{Cluster, FaultSupport, Plan};
-use cluster_tests::process::{files, wait};
+use cluster_harness::cluster::{Cluster, FaultSupport, Plan};
+use cluster_harness::process::{files, wait};
 use common::reason::Reason;
 use envelope::context::EncryptionContext;
 use kms_client::{Batch, Client};

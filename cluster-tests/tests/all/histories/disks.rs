@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::cluster::{Cluster, FaultSupport};
-use cluster_tests::process::wait;
+use cluster_harness::cluster::{Cluster, FaultSupport};
+use cluster_harness::process::wait;
 use common::reason::Reason;
 use futures::future::join_all;
 use kms_client::Client;

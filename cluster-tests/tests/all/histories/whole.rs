@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::histories::{self, Clocks, ClusterFault, Report, Size};
+use cluster_harness::scenario::histories::{self, Clocks, ClusterFault, Report, Size};
 
 /// Runs one history, and expects no violation and enough calls to check.
 fn check(faults: &[ClusterFault]) -> Option<Report> {

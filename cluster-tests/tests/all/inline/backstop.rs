@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use cluster_tests::process::programs::script;
+use cluster_harness::process::programs::script;
 use serde_json::{Value, json};
 
 use super::lab::Lab;

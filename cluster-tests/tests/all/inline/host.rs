@@ -1,6 +1,6 @@
 //! A box that meets connections older than its routes, and other firewalls on its host.
 
-use cluster_tests::process::wait;
+use cluster_harness::process::wait;
 use serde_json::{Value, json};
 
 use super::lab::{FOLLOW, Lab, OPERATOR, SERVER, SERVER_V6, STATUS, send};

@@ -6,9 +6,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::programs::script;
-use cluster_tests::process::wait;
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::programs::script;
+use cluster_harness::process::wait;
 use rustix::process::{Pid, Signal, kill_process_group};
 use testkit::skip;
 

@@ -7,12 +7,12 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use cluster_tests::peers::raw_http::exchange_plaintext;
-use cluster_tests::process::ports::free_address;
-use cluster_tests::process::service::Service;
-use cluster_tests::process::tool::path_text;
-use cluster_tests::process::wait;
-use cluster_tests::stack::Stack;
+use cluster_harness::peers::raw_http::exchange_plaintext;
+use cluster_harness::process::ports::free_address;
+use cluster_harness::process::service::Service;
+use cluster_harness::process::tool::path_text;
+use cluster_harness::process::wait;
+use cluster_harness::stack::Stack;
 use serde_json::{Map, Value, json};
 
 use super::WARD;

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use cluster_tests::process::files;
+use cluster_harness::process::files;
 use net::page_server::with_released_names;
 
 #[test]

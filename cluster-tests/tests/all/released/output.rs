@@ -11,9 +11,9 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use cluster_tests::peers::hl7::{AckServer, exchange, message};
-use cluster_tests::process::wait;
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::peers::hl7::{AckServer, exchange, message};
+use cluster_harness::process::wait;
+use cluster_harness::stack::{Plan, Stack};
 use common::reason::Reason;
 use serde_json::Value;
 
@@ -144,11 +144,11 @@ pub(super) fn run(home: &Path, work: &Path, command: &str, shown: &[Value]) -> V
         drop(stdin.write_all(input.as_bytes()));
         drop(stdin);
         let output = ward.wait_with_output().expect("our own child");
-        let passes = cluster_tests::process::tool::reason(&output).is_some_and(Reason::may_pass);
+        let passes = cluster_harness::process::tool::reason(&output).is_some_and(Reason::may_pass);
         (output.status.success() || !passes).then_some(output)
     });
     let errors = String::from_utf8_lossy(&output.stderr);
-    let waits = cluster_tests::process::tool::reason(&output) == Some(Reason::ApprovalRequired);
+    let waits = cluster_harness::process::tool::reason(&output) == Some(Reason::ApprovalRequired);
     assert!(output.status.success() || waits, "{command}: {errors}");
     values(&String::from_utf8_lossy(&output.stdout))
 }

@@ -5,12 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cluster_tests::peers::hl7::{AckServer, Hl7Client, message};
-use cluster_tests::process::ports::{free_address, free_addresses};
-use cluster_tests::process::service::{Running, Service};
-use cluster_tests::process::tool::{Tool, path_text};
-use cluster_tests::process::{files, wait};
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::peers::hl7::{AckServer, Hl7Client, message};
+use cluster_harness::process::ports::{free_address, free_addresses};
+use cluster_harness::process::service::{Running, Service};
+use cluster_harness::process::tool::{Tool, path_text};
+use cluster_harness::process::{files, wait};
+use cluster_harness::stack::{Plan, Stack};
 use serde_json::json;
 
 use super::output::{assert_shown, assert_stored};

@@ -5,7 +5,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use cluster_tests::process::ports::free_address;
+use cluster_harness::process::ports::free_address;
 
 use super::release::SECOND;
 

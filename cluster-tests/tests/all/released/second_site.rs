@@ -5,10 +5,10 @@
 use std::fs;
 use std::net::TcpStream;
 
-use cluster_tests::peers::hl7::{AckServer, exchange, message};
-use cluster_tests::process::ports::{free_address, free_addresses};
-use cluster_tests::process::wait;
-use cluster_tests::stack::Plan;
+use cluster_harness::peers::hl7::{AckServer, exchange, message};
+use cluster_harness::process::ports::{free_address, free_addresses};
+use cluster_harness::process::wait;
+use cluster_harness::stack::Plan;
 
 use super::release::SECOND;
 use super::{WARD, text};

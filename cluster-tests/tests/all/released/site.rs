@@ -7,9 +7,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use archive::reader::{ItemReader, segments_in};
-use cluster_tests::peers::hl7::{AckServer, exchange, message};
-use cluster_tests::process::wait;
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::peers::hl7::{AckServer, exchange, message};
+use cluster_harness::process::wait;
+use cluster_harness::stack::{Plan, Stack};
 use envelope::segment::{RootHash, SegmentFormat, segment_name};
 
 use crate::released::{WARD, file};

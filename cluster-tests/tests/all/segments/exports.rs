@@ -5,8 +5,8 @@ use std::ffi::OsStr;
 use std::net::{IpAddr, SocketAddr};
 use std::process::Command;
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::programs::{python_with, script};
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::programs::{python_with, script};
 use fastrand::Rng;
 use inventory::Field;
 use inventory::testing::{Site, stored};

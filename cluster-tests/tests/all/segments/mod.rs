@@ -6,7 +6,7 @@ mod exports;
 mod port;
 mod router;
 
-use cluster_tests::network::namespaces::Network;
+use cluster_harness::network::namespaces::Network;
 
 fn is_possible() -> bool {
     let has_nft = std::process::Command::new("nft").arg("-v").output().is_ok();

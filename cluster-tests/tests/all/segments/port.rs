@@ -9,10 +9,10 @@ use std::net::{TcpStream, UdpSocket};
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::programs::KillOnDrop;
-use cluster_tests::process::tool::{Tool, path_text};
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::programs::KillOnDrop;
+use cluster_harness::process::tool::{Tool, path_text};
+use cluster_harness::stack::{Plan, Stack};
 use serde_json::Value;
 use testkit::wait::until;
 

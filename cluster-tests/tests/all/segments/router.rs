@@ -7,10 +7,10 @@ use std::process::{Command, Output};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cluster_tests::network::namespaces::Network;
-use cluster_tests::process::programs::KillOnDrop;
-use cluster_tests::process::tool::{Tool, path_text};
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::network::namespaces::Network;
+use cluster_harness::process::programs::KillOnDrop;
+use cluster_harness::process::tool::{Tool, path_text};
+use cluster_harness::stack::{Plan, Stack};
 use serde_json::{Value, json};
 use testkit::wait::until;
 

@@ -1,6 +1,6 @@
 //! The check *access*, on the steps of former faults and on a fixed seed.
 
-use cluster_tests::scenario::sequences::{self, Report, Step, Topic};
+use cluster_harness::scenario::sequences::{self, Report, Step, Topic};
 
 use super::check;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cluster_tests::scenario::sequences::{self, Step, Topic};
+use cluster_harness::scenario::sequences::{self, Step, Topic};
 
 use super::check;
 

@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use cluster_tests::process::keepalived;
-use cluster_tests::scenario::sequences::{Kind, Report, Setup, Topic};
+use cluster_harness::process::keepalived;
+use cluster_harness::scenario::sequences::{Kind, Report, Setup, Topic};
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 

@@ -1,6 +1,6 @@
 //! The checks *plain text* and *care* at a box, on the steps of former faults and on a fixed seed.
 
-use cluster_tests::scenario::sequences::{self, Step, Topic};
+use cluster_harness::scenario::sequences::{self, Step, Topic};
 
 use super::check;
 

@@ -5,7 +5,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::Duration;
 
-use cluster_tests::process::wait;
+use cluster_harness::process::wait;
 
 use super::{ANSWER_TIMEOUT, Family, Lab};
 

@@ -23,12 +23,12 @@ use bench::gateway::{
     archive, datagrams, handshake, instructions, mixed, observe, plot, reporting, sessions, table,
 };
 use clap::Parser;
-use cluster_tests::peers::echo::Echo;
-use cluster_tests::peers::hl7::AckServer;
-use cluster_tests::peers::sink;
-use cluster_tests::process::tool::path_text;
-use cluster_tests::process::usage;
-use cluster_tests::site::Site;
+use cluster_harness::peers::echo::Echo;
+use cluster_harness::peers::hl7::AckServer;
+use cluster_harness::peers::sink;
+use cluster_harness::process::tool::path_text;
+use cluster_harness::process::usage;
+use cluster_harness::site::Site;
 use tokio::runtime::Runtime;
 
 #[derive(Parser)]
@@ -252,7 +252,7 @@ impl Upstreams {
         let hl7 = Hl7::start(&dir.join("hl7"))?;
         report_if_missing(hl7.is_some(), "python-hl7");
         let dicom = Dicom::start(&dir.join("dicom"));
-        report_if_missing(dicom.is_some(), cluster_tests::peers::dicom::TOOLS);
+        report_if_missing(dicom.is_some(), cluster_harness::peers::dicom::TOOLS);
         let counts = counts::is_available();
         report_if_missing(
             counts,

@@ -18,7 +18,7 @@ use bench::kms::transit::{self, Transit};
 use bench::kms::vault::Vault;
 use bench::kms::ward::{self, Ward};
 use clap::Parser;
-use cluster_tests::process::usage;
+use cluster_harness::process::usage;
 use net::tls::KeyExchange;
 use rustix::process::Pid;
 use tokio::runtime::Runtime;

@@ -19,7 +19,7 @@ use bench::gateway::load::MESSAGE_BYTES;
 use bench::gateway::minimal::{Records, bulk_sealer, root_hasher};
 use bench::gateway::paced::BulkPace;
 use clap::Parser;
-use cluster_tests::statistics::median;
+use cluster_harness::statistics::median;
 use envelope::id::ObjectId;
 use envelope::segment::{CHECKSUM_BYTES, ENTRY_HEADER_BYTES, RootHash, checksum};
 use rustix::fs::OFlags;

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use cluster_tests::peers::dicom::{self, TestFile};
-use cluster_tests::peers::hl7::{self, PythonServer};
-use cluster_tests::process::ports::free_address;
+use cluster_harness::peers::dicom::{self, TestFile};
+use cluster_harness::peers::hl7::{self, PythonServer};
+use cluster_harness::process::ports::free_address;
 
 const MESSAGES: usize = 2000;
 const FILES: usize = 50;
@@ -24,7 +24,7 @@ impl Hl7 {
     /// # Errors
     /// When its folder cannot be made.
     pub fn start(dir: &Path) -> io::Result<Option<Self>> {
-        let Some(python) = cluster_tests::process::programs::python_with("hl7.client, hl7.mllp")
+        let Some(python) = cluster_harness::process::programs::python_with("hl7.client, hl7.mllp")
         else {
             return Ok(None);
         };

@@ -112,7 +112,7 @@ impl Perf {
     }
 
     fn stop(mut self) -> io::Result<Counts> {
-        cluster_tests::process::service::signal(Pid::from_child(&self.child), Signal::INT);
+        cluster_harness::process::service::signal(Pid::from_child(&self.child), Signal::INT);
         self.child.wait()?;
         let text = fs::read_to_string(&self.output)?;
         let of = |event: &str| -> f64 {

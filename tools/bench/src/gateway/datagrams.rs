@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use cluster_tests::process::usage;
-use cluster_tests::statistics::median;
+use cluster_harness::process::usage;
+use cluster_harness::statistics::median;
 use hdrhistogram::Histogram;
 
 use super::load::MESSAGE_BYTES;

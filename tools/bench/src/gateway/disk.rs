@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use cluster_tests::statistics::median;
+use cluster_harness::statistics::median;
 use tokio::runtime::Runtime;
 
 /// The figures of one round, or the medians of all.

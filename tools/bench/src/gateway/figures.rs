@@ -2,7 +2,7 @@
 
 use super::counts::Counts;
 use super::peers::Peer;
-use cluster_tests::statistics::median;
+use cluster_harness::statistics::median;
 
 /// The numbers of persistent connections that send requests.
 pub const CONNECTIONS: [usize; 4] = [1, 8, 64, 512];

@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use cluster_tests::network::capture::Capture;
+use cluster_harness::network::capture::Capture;
 
 use super::peers::Peer;
 

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::{fs, io};
 
 use super::load;
-use cluster_tests::process::files;
-use cluster_tests::process::programs::script;
-use cluster_tests::process::service::{Running, Service};
-use cluster_tests::stack::Plan;
+use cluster_harness::process::files;
+use cluster_harness::process::programs::script;
+use cluster_harness::process::service::{Running, Service};
+use cluster_harness::stack::Plan;
 
 /// Messages of the shorter run and of the longer one. Starts and handshakes are the same in both.
 const MESSAGES: [usize; 2] = [200, 5_200];

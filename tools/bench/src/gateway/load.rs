@@ -11,9 +11,9 @@ use hdrhistogram::Histogram;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 
-use cluster_tests::peers::hl7::{END, Hl7Client, message};
-use cluster_tests::process::wait;
-use cluster_tests::site::source_address;
+use cluster_harness::peers::hl7::{END, Hl7Client, message};
+use cluster_harness::process::wait;
+use cluster_harness::site::source_address;
 
 /// Bytes of a request, and of its answer.
 pub const MESSAGE_BYTES: usize = 256;

@@ -17,8 +17,8 @@ use super::mixed;
 use super::peers::{Pair, Peer};
 use crate::BenchArguments;
 use crate::goal::heading;
-use cluster_tests::peers::echo::Echo;
-use cluster_tests::statistics::median;
+use cluster_harness::peers::echo::Echo;
+use cluster_harness::statistics::median;
 
 /// Pairs that are compared with the first of them.
 pub struct Table {

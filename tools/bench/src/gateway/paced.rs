@@ -7,7 +7,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cluster_tests::process::wait;
+use cluster_harness::process::wait;
 use hdrhistogram::Histogram;
 
 use super::load::{self, BULK_CHUNK};

@@ -8,10 +8,10 @@ use std::{fs, io};
 
 use rustix::process::Pid;
 
-use cluster_tests::peers::authority::{Authority, CertificateExpiry};
-use cluster_tests::process::ports::{free_address, free_addresses};
-use cluster_tests::process::wait;
-use cluster_tests::stack::{Plan, Stack};
+use cluster_harness::peers::authority::{Authority, CertificateExpiry};
+use cluster_harness::process::ports::{free_address, free_addresses};
+use cluster_harness::process::wait;
+use cluster_harness::stack::{Plan, Stack};
 
 use super::archive;
 
@@ -309,7 +309,7 @@ impl Pair {
     /// The CPU time of both halves, once they are idle. An archive hashes a segment up to a second
     /// after it was closed.
     pub fn cpu_time_when_idle(&self) -> Duration {
-        let cpu_time = || cluster_tests::process::usage::cpu_time(&self.pids());
+        let cpu_time = || cluster_harness::process::usage::cpu_time(&self.pids());
         wait::until("the pair is idle", || {
             let before = cpu_time();
             std::thread::sleep(IDLE_INTERVAL);
@@ -348,7 +348,7 @@ impl Pair {
             Running::Processes(children) => children
                 .iter()
                 .flat_map(|child| {
-                    cluster_tests::process::usage::with_descendants(Pid::from_child(child))
+                    cluster_harness::process::usage::with_descendants(Pid::from_child(child))
                 })
                 .collect(),
             Running::Ward(stack) => vec![stack.pid("edge"), stack.pid("core")],
@@ -363,9 +363,12 @@ impl Drop for Pair {
             Running::Processes(children) => {
                 for mut child in children {
                     for pid in
-                        cluster_tests::process::usage::with_descendants(Pid::from_child(&child))
+                        cluster_harness::process::usage::with_descendants(Pid::from_child(&child))
                     {
-                        cluster_tests::process::service::signal(pid, rustix::process::Signal::KILL);
+                        cluster_harness::process::service::signal(
+                            pid,
+                            rustix::process::Signal::KILL,
+                        );
                     }
                     child.wait().expect("our own child");
                 }

@@ -12,12 +12,12 @@ use tokio::runtime::Runtime;
 
 use super::load;
 use crate::BenchArguments;
-use cluster_tests::peers::echo::Echo;
-use cluster_tests::peers::sink::sink_server;
-use cluster_tests::process::usage::thread_times;
-use cluster_tests::scenario::reporting::observed::Observed;
-use cluster_tests::stack::{Plan, Stack};
-use cluster_tests::statistics::median;
+use cluster_harness::peers::echo::Echo;
+use cluster_harness::peers::sink::sink_server;
+use cluster_harness::process::usage::thread_times;
+use cluster_harness::scenario::reporting::observed::Observed;
+use cluster_harness::stack::{Plan, Stack};
+use cluster_harness::statistics::median;
 
 struct Pair {
     stack: Stack,

@@ -9,7 +9,7 @@ use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, UnbufferedStatus};
 
 use crate::kms::pki::Pki;
-use cluster_tests::process::usage::memory_bytes;
+use cluster_harness::process::usage::memory_bytes;
 
 const SESSIONS: usize = 5_000;
 

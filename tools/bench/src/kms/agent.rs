@@ -6,9 +6,9 @@ use rustix::process::Pid;
 
 use super::transit::Transit;
 use super::ward::Ward;
-use cluster_tests::process::ports::free_address;
-use cluster_tests::process::service::{Running, Service};
-use cluster_tests::process::tool::path_text;
+use cluster_harness::process::ports::free_address;
+use cluster_harness::process::service::{Running, Service};
+use cluster_harness::process::tool::path_text;
 
 /// The process; it is killed when it is dropped.
 pub struct Agent {

@@ -16,8 +16,8 @@ use tokio::runtime::Runtime;
 use super::channel;
 use super::load::Caller;
 use super::pki::Pki;
-use cluster_tests::process::ports::free_addresses;
-use cluster_tests::process::wait;
+use cluster_harness::process::ports::free_addresses;
+use cluster_harness::process::wait;
 
 /// The cluster; its processes are killed when it is dropped.
 pub struct Etcd {

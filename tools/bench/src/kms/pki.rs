@@ -9,7 +9,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
-use cluster_tests::peers::authority::{Authority, CertificateExpiry};
+use cluster_harness::peers::authority::{Authority, CertificateExpiry};
 
 #[derive(Clone)]
 pub struct Pki {

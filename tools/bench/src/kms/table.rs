@@ -1,7 +1,7 @@
 //! Medians over rounds as a table, each row beside its floor, and the goals beside the peer.
 
 use crate::goal::{Goal, cell, heading, line};
-use cluster_tests::statistics::median;
+use cluster_harness::statistics::median;
 
 /// The figures of one load in one round.
 #[derive(Clone, Copy, Debug)]

@@ -13,8 +13,8 @@ use tokio::runtime::Runtime;
 
 use super::pki::Pki;
 use super::transit::{Connection, Transit};
-use cluster_tests::process::ports::free_addresses;
-use cluster_tests::process::wait;
+use cluster_harness::process::ports::free_addresses;
+use cluster_harness::process::wait;
 
 /// The cluster; its processes are killed when it is dropped.
 pub struct Vault {

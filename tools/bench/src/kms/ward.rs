@@ -13,7 +13,7 @@ use rustix::process::Pid;
 use tokio::runtime::Runtime;
 
 use super::load::{CallFuture, Caller};
-use cluster_tests::cluster::{Cluster, FaultSupport, Plan, create_keys};
+use cluster_harness::cluster::{Cluster, FaultSupport, Plan, create_keys};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Op {

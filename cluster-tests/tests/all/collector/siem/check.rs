@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use cluster_tests::process::programs::{python_with, script};
+use cluster_harness::process::programs::{python_with, script};
 use serde_json::Value;
 use testkit::skip;
 

@@ -5,9 +5,9 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 
-use cluster_tests::peers::authority::Issued;
-use cluster_tests::scenario::siem::receiver::{Program, Receiver};
-use cluster_tests::scenario::siem::{self, Size, report_refusals};
+use cluster_harness::peers::authority::Issued;
+use cluster_harness::scenario::siem::receiver::{Program, Receiver};
+use cluster_harness::scenario::siem::{self, Size, report_refusals};
 use collector_api::v1;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};

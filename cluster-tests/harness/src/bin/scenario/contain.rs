@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario;
-use cluster_tests::scenario::contain;
-use cluster_tests::statistics::percentile;
+use cluster_harness::scenario;
+use cluster_harness::scenario::contain;
+use cluster_harness::statistics::percentile;
 
 pub(super) fn contain(ward: &Path, dir: &Path, size: contain::Size) {
     let seen = scenario::contain::run(ward, dir, size);

@@ -44,6 +44,6 @@ pub fn python_with(modules: &str) -> Option<PathBuf> {
 /// A script in `cluster-tests/peers`.
 pub fn script(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("peers")
+        .join("../peers")
         .join(name)
 }

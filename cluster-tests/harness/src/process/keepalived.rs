@@ -9,7 +9,7 @@ use crate::process::tool::path_text;
 /// The settings that this version ships, for the hosts `edge-1` and `edge-1b`.
 pub const SHIPPED_FILE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
-    "/../deploy/keepalived/keepalived.conf"
+    "/../../deploy/keepalived/keepalived.conf"
 );
 
 /// Whether this machine has keepalived, and the curl that the shipped settings call.

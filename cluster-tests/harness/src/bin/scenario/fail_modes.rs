@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::fail_modes::{Cause, run};
+use cluster_harness::scenario::fail_modes::{Cause, run};
 
 pub(super) fn print(ward: &Path, dir: &Path) {
     let Some(rows) = run(ward, dir, &Cause::ALL) else {

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario::kms_outage::{self, Plan};
+use cluster_harness::scenario::kms_outage::{self, Plan};
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {

@@ -33,7 +33,7 @@ pub fn test_files() -> Option<Vec<TestFile>> {
         version.arg("--version").stdout(Stdio::null());
         version.status().ok().filter(|status| status.success())?;
     }
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/dicom_files.py");
+    let script = crate::process::programs::script("dicom_files.py");
     let mut list = Command::new(crate::process::programs::python_with("pydicom")?);
     // From here on everything is installed, and an error is a failure.
     let output = list.arg(&script).stderr(Stdio::inherit()).output();

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use cluster_tests::process::keepalived;
-use cluster_tests::scenario::sequences::{
+use cluster_harness::process::keepalived;
+use cluster_harness::scenario::sequences::{
     self, Counts, Failure, Inconclusive, Record, Report, Setup, Step, Topic,
 };
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario::edge_failover::{self, EdgeGroup, PROTOCOLS, TOOLS};
-use cluster_tests::statistics::percentile;
+use cluster_harness::scenario::edge_failover::{self, EdgeGroup, PROTOCOLS, TOOLS};
+use cluster_harness::statistics::percentile;
 
 pub(super) fn run(ward: &Path, dir: &Path, cuts: usize) {
     let Some(mut group) = EdgeGroup::start(ward, dir) else {

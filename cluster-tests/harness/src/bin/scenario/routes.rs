@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::{Subcommand, value_parser};
-use cluster_tests::scenario::{operator_week, routes};
+use cluster_harness::scenario::{operator_week, routes};
 
 use crate::edge_failover;
 use crate::members;

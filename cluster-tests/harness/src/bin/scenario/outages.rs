@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_tests::scenario::outages;
+use cluster_harness::scenario::outages;
 
 pub(super) fn run(ward: &Path, dir: &Path, faults: &[String]) {
     let names: Vec<_> = faults.iter().map(String::as_str).collect();

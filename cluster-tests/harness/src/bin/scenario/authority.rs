@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use cluster_tests::scenario::authority;
+use cluster_harness::scenario::authority;
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {

@@ -25,8 +25,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand};
-use cluster_tests::scenario::contain::Size;
-use cluster_tests::scenario::{abuse, failover, histories};
+use cluster_harness::scenario::contain::Size;
+use cluster_harness::scenario::{abuse, failover, histories};
 
 use crate::cluster::FaultGroup;
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use clap::{Args, value_parser};
-use cluster_tests::scenario::siem::receiver::Program;
-use cluster_tests::scenario::siem::{self, Size};
+use cluster_harness::scenario::siem::receiver::Program;
+use cluster_harness::scenario::siem::{self, Size};
 
 #[derive(Args)]
 pub(super) struct Arguments {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Subcommand, value_parser};
-use cluster_tests::scenario::reporting::{captures, outage, programs};
+use cluster_harness::scenario::reporting::{captures, outage, programs};
 
 #[derive(Subcommand)]
 pub(super) enum Reporting {

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, value_parser};
-use cluster_tests::scenario::members::{self, REAL_MEMBERS, Series, Size};
-use cluster_tests::statistics::percentile;
+use cluster_harness::scenario::members::{self, REAL_MEMBERS, Series, Size};
+use cluster_harness::statistics::percentile;
 
 #[derive(Args)]
 pub(super) struct Arguments {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario::unaccounted::Size;
-use cluster_tests::scenario::{self, abuse, days, tls};
+use cluster_harness::scenario::unaccounted::Size;
+use cluster_harness::scenario::{self, abuse, days, tls};
 
 pub(super) fn hl7(ward: &Path, dir: &Path, messages: usize) {
     let Some(seen) = scenario::hl7::run(ward, dir, messages) else {
@@ -25,7 +25,7 @@ pub(super) fn hl7(ward: &Path, dir: &Path, messages: usize) {
 
 pub(super) fn dicom(ward: &Path, dir: &Path, files: usize) {
     let Some(seen) = scenario::dicom::run(ward, dir, files) else {
-        println!("skipped: {}", cluster_tests::peers::dicom::TOOLS);
+        println!("skipped: {}", cluster_harness::peers::dicom::TOOLS);
         return;
     };
     println!("{} files of pydicom", seen.files);

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, value_parser};
-use cluster_tests::scenario::archive_disk;
-use cluster_tests::scenario::archive_size::{self, Size};
+use cluster_harness::scenario::archive_disk;
+use cluster_harness::scenario::archive_size::{self, Size};
 
 #[derive(Args)]
 pub(super) struct Arguments {

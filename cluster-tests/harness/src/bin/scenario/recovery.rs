@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use clap::Subcommand;
-use cluster_tests::scenario::recovery::{backup_size, carving, cold_start, power_cuts, worst_day};
+use cluster_harness::scenario::recovery::{
+    backup_size, carving, cold_start, power_cuts, worst_day,
+};
 
 #[derive(Subcommand)]
 pub(super) enum Recovery {

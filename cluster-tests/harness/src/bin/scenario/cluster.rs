@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::scenario;
-use cluster_tests::scenario::failover::{self, Size};
-use cluster_tests::scenario::histories::{self, ClusterFault};
+use cluster_harness::scenario;
+use cluster_harness::scenario::failover::{self, Size};
+use cluster_harness::scenario::histories::{self, ClusterFault};
 
 pub(super) fn keys(ward: &Path, dir: &Path, keys: usize) {
     let mut progress = |line: &str| println!("{line}");

@@ -18,6 +18,7 @@ use rustix::process::{Pid, Signal};
 
 use super::document::Block;
 use crate::network::namespaces::Network;
+use crate::process::programs::script;
 use crate::process::readiness::Ready;
 use crate::process::service::signal;
 use crate::process::wait;
@@ -266,8 +267,7 @@ impl Hosts {
     fn write_stand_ins(&self) {
         let bin = self.stand_ins();
         fs::create_dir_all(&bin).expect("a folder");
-        let peers = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers");
-        let nc = format!("exec python3 {}/nc.py \"$@\"", peers.display());
+        let nc = format!("exec python3 {} \"$@\"", script("nc.py").display());
         // `scp -p FILE HOST:FILE`; FILE of this host is below its folder already.
         let scp = format!(
             "to=${{3#*:}}; to=${{to#{0}/*/}}; exec cp -p \"$2\" \"{0}/${{3%%:*}}/$to\"",
@@ -277,14 +277,14 @@ impl Hosts {
         fs::write(&shares, "").expect("a file");
         fs::set_permissions(&shares, fs::Permissions::from_mode(0o666)).expect("its mode");
         let ward = format!(
-            "case \"$*\" in *shares*) exec python3 {}/holders.py {} {2} \"$@\";; esac\nexec {2} \"$@\"",
-            peers.display(),
+            "case \"$*\" in *shares*) exec python3 {} {} {2} \"$@\";; esac\nexec {2} \"$@\"",
+            script("holders.py").display(),
             shares.display(),
             self.ward.display()
         );
-        for (name, script) in [("nc", nc), ("scp", scp), ("ward", ward)] {
+        for (name, commands) in [("nc", nc), ("scp", scp), ("ward", ward)] {
             let path = bin.join(name);
-            fs::write(&path, format!("#!/bin/sh\n{script}\n")).expect("a script");
+            fs::write(&path, format!("#!/bin/sh\n{commands}\n")).expect("a script");
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("its mode");
         }
     }

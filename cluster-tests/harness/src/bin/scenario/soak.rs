@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_tests::scenario::soak::{self, Growth, RUN_MIN, Workload};
+use cluster_harness::scenario::soak::{self, Growth, RUN_MIN, Workload};
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {

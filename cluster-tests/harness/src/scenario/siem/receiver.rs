@@ -119,7 +119,7 @@ impl Receiver {
 
 /// Debian's package conflicts with rsyslog, so `.ci/run` unpacks it into `target`.
 fn syslog_ng() -> Option<Command> {
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/syslog-ng");
+    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/syslog-ng");
     let own = format!("{root}/usr/lib/syslog-ng");
     let triple = format!("{ARCH}-linux-gnu");
     let mut entries = fs::read_dir(&own).ok()?.flatten().map(|it| it.path());

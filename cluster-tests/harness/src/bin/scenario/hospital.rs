@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, value_parser};
-use cluster_tests::scenario::archive_size;
-use cluster_tests::scenario::hospital::measure::{self, Figures};
-use cluster_tests::scenario::hospital::{Case, Hospital, Size};
-use cluster_tests::stack::Plan;
+use cluster_harness::scenario::archive_size;
+use cluster_harness::scenario::hospital::measure::{self, Figures};
+use cluster_harness::scenario::hospital::{Case, Hospital, Size};
+use cluster_harness::stack::Plan;
 
 /// The time of a single list varies too much.
 const DEVICE_LISTS: usize = 7;
