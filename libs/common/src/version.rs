@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The number of the release. It is not the version of this crate, which stays 0.1.x with
 /// `kms-client`; a test of `ward` compares it with the version of the packages.
-pub const VERSION: &str = "0.4.0";
+pub const VERSION: &str = "0.5.0";
 
 /// What to do about a process that runs another program than the installed one.
 pub const RESTART_REMEDY: &str = "restart it; for a gateway, run `ward gateway upgrade`";
