@@ -1,8 +1,9 @@
 //! The one way in which tests wait: they poll a condition, with growing pauses and a deadline.
 //!
-//! A pause is a twentieth of the time waited so far. So a long wait costs little CPU, which the
-//! processes under test need, and a time that is measured around a wait is at most 5 % too long.
+//! A pause is a twentieth of the time waited so far, or four times as long as the last poll took.
+//! Many polls start a process, and would otherwise take the CPU from the processes under test.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The longest time for a condition before a test fails. A condition that holds ends the wait at
@@ -35,12 +36,13 @@ pub fn until_at_most<T>(limit: Duration, what: &str, condition: impl FnMut() -> 
 pub fn within<T>(limit: Duration, mut condition: impl FnMut() -> Option<T>) -> Option<T> {
     let begun = sys::clock::monotonic();
     loop {
-        let is_last = begun.elapsed() >= limit;
+        let polled = sys::clock::monotonic();
+        let is_last = polled - begun >= limit;
         let value = condition();
         if value.is_some() || is_last {
             return value;
         }
-        std::thread::sleep(pause_since(begun, limit));
+        std::thread::sleep(pause_after(begun, polled, limit));
     }
 }
 
@@ -51,11 +53,12 @@ pub fn within<T>(limit: Duration, mut condition: impl FnMut() -> Option<T>) -> O
 pub async fn until_async<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
     let begun = sys::clock::monotonic();
     loop {
-        let is_last = begun.elapsed() >= DEADLINE;
+        let polled = sys::clock::monotonic();
+        let is_last = polled - begun >= DEADLINE;
         match condition().await {
             Some(value) => return value,
             None if is_last => timed_out(DEADLINE, what),
-            None => tokio::time::sleep(pause_since(begun, DEADLINE)).await,
+            None => tokio::time::sleep(pause_after(begun, polled, DEADLINE)).await,
         }
     }
 }
@@ -68,13 +71,28 @@ pub async fn until_true(what: &str, mut holds: impl FnMut() -> bool) {
     until_async(what, async || holds().then_some(())).await;
 }
 
-fn pause_since(begun: Instant, limit: Duration) -> Duration {
-    pause(begun.elapsed(), limit)
+/// Makes all waits of this process ignore what a poll costs. For a program that reports times: one
+/// that is measured around a wait is then at most 5 % and one poll too long.
+pub fn prefer_precision() {
+    PREFERS_PRECISION.store(true, Ordering::Relaxed);
 }
 
-fn pause(waited: Duration, limit: Duration) -> Duration {
-    let grown = (waited / 20).clamp(PAUSE_MIN, PAUSE_MAX);
-    grown.min(limit.saturating_sub(waited))
+fn pause_after(begun: Instant, polled: Instant, limit: Duration) -> Duration {
+    let poll = if PREFERS_PRECISION.load(Ordering::Relaxed) {
+        Duration::ZERO
+    } else {
+        polled.elapsed()
+    };
+
+    pause(begun.elapsed(), poll, limit)
+}
+
+fn pause(waited: Duration, poll: Duration, limit: Duration) -> Duration {
+    let for_waited = (waited / 20).clamp(PAUSE_MIN, PAUSE_MAX);
+    let for_poll = (poll * 4).min(PAUSE_FOR_POLL_MAX);
+    let remaining = limit.saturating_sub(waited);
+
+    for_waited.max(for_poll).min(remaining)
 }
 
 #[track_caller]
@@ -82,8 +100,13 @@ fn timed_out(limit: Duration, what: &str) -> ! {
     panic!("timed out after {limit:?}: {what}")
 }
 
+static PREFERS_PRECISION: AtomicBool = AtomicBool::new(false);
+
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
+
+/// A poll that takes long has mostly waited itself, for example for a timeout.
+const PAUSE_FOR_POLL_MAX: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {
@@ -98,8 +121,22 @@ mod tests {
             (59_990, 10),
             (61_000, 0),
         ] {
-            let pause = pause(Duration::from_millis(waited_ms), DEADLINE);
+            let pause = pause(Duration::from_millis(waited_ms), Duration::ZERO, DEADLINE);
             assert_eq!(pause.as_millis(), pause_ms, "after {waited_ms} ms");
+        }
+    }
+
+    #[test]
+    fn a_slow_poll_is_followed_by_a_longer_pause() {
+        for (waited_ms, poll_ms, pause_ms) in [
+            (150, 150, 600),
+            (10_000, 20, 250),
+            (5_000, 5_000, 1_000),
+            (59_900, 150, 100),
+        ] {
+            let waited = Duration::from_millis(waited_ms);
+            let pause = pause(waited, Duration::from_millis(poll_ms), DEADLINE);
+            assert_eq!(pause.as_millis(), pause_ms, "after a poll of {poll_ms} ms");
         }
     }
 

@@ -209,6 +209,8 @@ enum Scenario {
 }
 
 fn main() {
+    testkit::wait::prefer_precision();
+
     let Args { ward, scenario } = Args::parse();
     let remedy = "build it (`cargo build --release -p ward`), or give --ward FILE";
     assert!(ward.exists(), "{} is not there: {remedy}", ward.display());
