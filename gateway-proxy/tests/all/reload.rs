@@ -259,6 +259,7 @@ fn only_the_gateway_s_user_may_use_the_admin_socket() {
     let mode = std::fs::metadata(&socket).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     if !rustix::process::geteuid().is_root() {
+        testkit::skip("a request of another user, which needs root");
         return;
     }
     // Somebody has opened everything to everybody.
