@@ -26,7 +26,6 @@ pub(super) fn cluster(runtime: &Runtime, root: &Path, equipment: FaultSupport) -
 #[test]
 #[ignore = "ci: real processes"]
 fn a_secret_stays_where_it_is_when_its_key_is_disabled_while_its_record_is_written() {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
     let cluster = cluster(&runtime, dir.path(), FaultSupport::default());
@@ -107,7 +106,6 @@ fn allowed(records: &Path, key: &str) -> usize {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_vote_outlives_a_power_cut() {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
     let equipment = FaultSupport {

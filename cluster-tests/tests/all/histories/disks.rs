@@ -20,7 +20,6 @@ const DISK_BYTES: u64 = 64 << 20;
 #[test]
 #[ignore = "ci: real processes"]
 fn an_acknowledged_write_outlives_a_failed_sync_and_a_power_cut() {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
     let equipment = FaultSupport {
@@ -100,7 +99,6 @@ fn wait_for_reserves(cluster: &Cluster) {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_device_is_contained_while_every_disk_is_full() {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
     let Some((cluster, client)) = with_reserves(&runtime, dir.path()) else {
@@ -142,7 +140,6 @@ fn a_device_is_contained_while_every_disk_is_full() {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_device_is_contained_while_two_of_three_disks_are_full() {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let runtime = Runtime::new().expect("a runtime");
     let Some((cluster, client)) = with_reserves(&runtime, dir.path()) else {

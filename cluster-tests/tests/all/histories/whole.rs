@@ -6,7 +6,6 @@ use cluster_harness::scenario::histories::{self, Clocks, ClusterFault, Report, S
 
 /// Runs one history, and expects no violation and enough calls to check.
 fn check(faults: &[ClusterFault]) -> Option<Report> {
-    let _alone = crate::histories::alone();
     let dir = tempfile::tempdir().expect("a temporary folder");
     let size = Size {
         seed: testkit::random::seed(),
