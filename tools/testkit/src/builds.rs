@@ -14,6 +14,9 @@ pub const SECOND: &str = "741cdddd";
 /// Release 0.3.0: state format 12.
 pub const THIRD: &str = "a86ed214";
 
+/// Release 0.4.0: state format 13, segments of format 2.
+pub const FOURTH: &str = "66aa8d31";
+
 /// Supports one more format than the tool under test.
 pub const NEWER: &str = "newer";
 

@@ -39,6 +39,12 @@ fn three_nodes_of_the_third_release_are_upgraded_one_by_one_and_no_write_fails()
     upgrade_nodes(builds::THIRD);
 }
 
+#[test]
+#[ignore = "release-check: other versions"]
+fn three_nodes_of_the_fourth_release_are_upgraded_one_by_one_and_no_write_fails() {
+    upgrade_nodes(builds::FOURTH);
+}
+
 #[expect(clippy::print_stdout, reason = "the figures of a test")]
 fn upgrade_nodes(release: &str) {
     let Some(released) = builds::find(release) else {
@@ -198,6 +204,12 @@ fn the_third_release_and_this_version_work_with_each_others_tool() {
     exchange_tools(builds::THIRD);
 }
 
+#[test]
+#[ignore = "release-check: other versions"]
+fn the_fourth_release_and_this_version_work_with_each_others_tool() {
+    exchange_tools(builds::FOURTH);
+}
+
 fn exchange_tools(release: &str) {
     let Some(released) = builds::find(release) else {
         return;
@@ -260,6 +272,12 @@ fn gateways_of_the_second_release_hand_over_to_this_version() {
 #[ignore = "release-check: other versions"]
 fn gateways_of_the_third_release_hand_over_to_this_version() {
     upgrade_gateways(builds::THIRD);
+}
+
+#[test]
+#[ignore = "release-check: other versions"]
+fn gateways_of_the_fourth_release_hand_over_to_this_version() {
+    upgrade_gateways(builds::FOURTH);
 }
 
 fn upgrade_gateways(release: &str) {

@@ -1,6 +1,7 @@
 //! The tools of releases read an upgraded cluster's archive until its format is switched. After
-//! that they fail, and do not show the older part as if it were the whole.
+//! that, those before 0.4.0 fail, and do not show the older part as if it were the whole.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
@@ -17,51 +18,64 @@ fn released_tools_read_an_archive_until_its_format_is_switched() {
         let Some(released) = builds::find(release) else {
             continue;
         };
-        let mut commands = vec![
-            "list",
-            "list --device mon-1",
-            "stats",
-            "gaps",
-            "verify",
-            "verify --no-kms",
-            "export --out export",
-        ];
+        let mut commands = COMMANDS.to_vec();
         if release != builds::FIRST {
-            commands.push("list --from 2020-01-01");
+            commands.push(LIST_BY_TIME);
         }
         upgrade_and_switch(&released, &commands);
     }
 }
 
+#[test]
+#[ignore = "release-check: other versions"]
+fn the_tool_of_the_fourth_release_reads_what_this_version_archives() {
+    let Some(released) = builds::find(builds::FOURTH) else {
+        return;
+    };
+    let server = Server::hl7();
+    let (stack, _) = upgraded_stack(&released, &server);
+
+    let commands = [COMMANDS, &[LIST_BY_TIME]].concat();
+    assert_exit_codes(&stack, &released, &commands, 0);
+}
+
 fn upgrade_and_switch(released: &Path, commands: &[&str]) {
     let server = Server::hl7();
-    let monitor = free_address();
-    let route = format!("mon-1:hl7@{monitor}={}", server.address);
-    let send = |stack: &Stack, number: usize| {
-        send_messages(monitor, &[message(number)]);
-        wait_for("the message and its answer", || {
-            (listed(stack).len() == 2 * number).then_some(())
-        });
-    };
-
-    let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
-    stack.run_by(released);
-    stack.start();
-    send(&stack, 1);
-    stack.stop();
-
-    stack.run_by(Path::new(WARD));
-    stack.start();
-    send(&stack, 2);
+    let (stack, monitor) = upgraded_stack(released, &server);
     assert_exit_codes(&stack, released, commands, 0);
 
     switch_format(&stack);
-    send(&stack, 3);
+    send(&stack, monitor, 3);
     assert_exit_codes(&stack, released, commands, 1);
 
     let sent: Vec<u8> = (1..=3).flat_map(message).collect();
     assert_eq!(joined(&stack, "mon-1", "to-service"), sent);
     assert_exit_codes(&stack, Path::new(WARD), commands, 0);
+}
+
+/// A stack that has archived one message under the release, and one under this version. Also
+/// returns where its device connects.
+fn upgraded_stack(released: &Path, server: &Server) -> (Stack, SocketAddr) {
+    let monitor = free_address();
+    let route = format!("mon-1:hl7@{monitor}={}", server.address);
+
+    let mut stack = Stack::new(&["--nodes", "1", "--route", &route]);
+    stack.run_by(released);
+    stack.start();
+    send(&stack, monitor, 1);
+    stack.stop();
+
+    stack.run_by(Path::new(WARD));
+    stack.start();
+    send(&stack, monitor, 2);
+    (stack, monitor)
+}
+
+fn send(stack: &Stack, monitor: SocketAddr, number: usize) {
+    send_messages(monitor, &[message(number)]);
+    wait_for("the message and its answer", || {
+        (listed(stack).len() == 2 * number).then_some(())
+    });
 }
 
 fn switch_format(stack: &Stack) {
@@ -87,3 +101,17 @@ fn assert_exit_codes(stack: &Stack, program: &Path, commands: &[&str], expected:
         assert_eq!(output.status.code(), Some(expected), "{tool:?}: {errors}");
     }
 }
+
+/// The commands of `ward archive` that every release has.
+const COMMANDS: &[&str] = &[
+    "list",
+    "list --device mon-1",
+    "stats",
+    "gaps",
+    "verify",
+    "verify --no-kms",
+    "export --out export",
+];
+
+/// The first release lacks this one.
+const LIST_BY_TIME: &str = "list --from 2020-01-01";
