@@ -34,6 +34,9 @@ pub(crate) const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 pub(crate) const HANDSHAKES_PER_SECOND: u32 = 1_000;
 /// A handshake that takes longer is given up.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a handshake waits for the node to replace a certificate of a retired authority: less
+/// than a client waits for its connection.
+pub(crate) const HANDSHAKE_RENEWAL_WAIT: Duration = Duration::from_secs(1);
 /// Accepted connections that wait for the gRPC server to take them.
 pub(crate) const ACCEPTED_QUEUE_MAX: usize = 64;
 /// Not yet accepted connections that the kernel keeps.
@@ -189,5 +192,10 @@ mod tests {
     fn a_trial_of_seals_outlasts_a_slow_token_and_ends_before_the_client_gives_up() {
         assert!(TOKEN_TIMEOUT_IN_REQUEST < SEAL_TRIAL_TIMEOUT);
         assert!(SEAL_TRIAL_TIMEOUT < kms_client::limits::ATTEMPT_MAX);
+    }
+
+    #[test]
+    fn a_handshake_stops_waiting_for_a_renewal_before_the_client_gives_up() {
+        assert!(HANDSHAKE_RENEWAL_WAIT < kms_client::limits::CONNECT_MAX);
     }
 }

@@ -18,14 +18,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use net::address::network_prefix;
 use net::identity::CertificateInfo;
 use net::limiter::KeyedLimiter;
 use net::listener::{AcceptError, Accepted, Listener, handshake};
 use net::tls::{ALPN_H2, CoalescingStream, peer_facts};
-use rustls::ServerConfig;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
@@ -35,6 +33,7 @@ use crate::limits::{
     ACCEPTED_QUEUE_MAX, HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX,
     HANDSHAKES_PER_SECOND,
 };
+use crate::listener::configs::{Port, TlsConfigs};
 
 /// The connections that gRPC serves.
 pub(crate) type Incoming = ReceiverStream<io::Result<Connection>>;
@@ -49,13 +48,11 @@ pub(crate) struct PeerInfo {
     pub(crate) certificate: Option<Arc<CertificateInfo>>,
 }
 
-/// A listener with its TLS configuration, which may be replaced while it runs.
+/// A listener with the source of its TLS configurations.
 pub(crate) struct Acceptor {
-    /// Names it in the log.
-    pub(crate) name: &'static str,
+    pub(crate) port: Port,
     pub(crate) listener: TcpListener,
-    /// Read at each handshake, so that the next one uses a renewed certificate.
-    pub(crate) config: Arc<ArcSwap<ServerConfig>>,
+    pub(crate) configs: Arc<TlsConfigs>,
     pub(crate) connections_max: usize,
     pub(crate) per_address_max: usize,
 }
@@ -69,7 +66,7 @@ impl Acceptor {
     }
 
     async fn run(self, queue: mpsc::Sender<io::Result<Connection>>) {
-        let listener = Listener::new(self.name, self.listener);
+        let listener = Listener::new(self.port.name(), self.listener);
         let handshakes = KeyedLimiter::new(HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX);
         let rate: DefaultDirectRateLimiter = RateLimiter::direct(Quota::per_second(RATE));
         let connections = KeyedLimiter::new(self.connections_max, self.per_address_max);
@@ -83,14 +80,14 @@ impl Acceptor {
                 // use up the rate.
                 Ok(accepted) if rate.check().is_ok() => {
                     let handshake = Handshake {
-                        listener: self.name,
-                        config: self.config.load_full(),
+                        port: self.port,
+                        configs: Arc::clone(&self.configs),
                         connections: connections.clone(),
                         queue: queue.clone(),
                     };
                     drop(sys::task::spawn("handshake", handshake.run(accepted)));
                 }
-                Ok(_) | Err(AcceptError::Limit(_)) => count_refused(self.name),
+                Ok(_) | Err(AcceptError::Limit(_)) => count_refused(self.port.name()),
                 // The listener has logged it.
                 Err(AcceptError::Failed(_)) => {}
             }
@@ -100,8 +97,8 @@ impl Acceptor {
 
 /// What the task of a handshake needs from its listener.
 struct Handshake {
-    listener: &'static str,
-    config: Arc<ServerConfig>,
+    port: Port,
+    configs: Arc<TlsConfigs>,
     connections: KeyedLimiter<IpAddr>,
     queue: mpsc::Sender<io::Result<Connection>>,
 }
@@ -109,7 +106,11 @@ struct Handshake {
 impl Handshake {
     async fn run(self, accepted: Accepted) {
         let address = accepted.address;
-        let stream = match handshake(accepted.tcp, self.config, HANDSHAKE_TIMEOUT).await {
+        let config = match self.configs.for_handshake(self.port).await {
+            Ok(config) => Arc::new(config),
+            Err(error) => return log_failed_handshake(address, &io::Error::other(error)),
+        };
+        let stream = match handshake(accepted.tcp, config, HANDSHAKE_TIMEOUT).await {
             Ok(stream) => stream,
             Err(error) => return log_failed_handshake(address, &error),
         };
@@ -122,7 +123,7 @@ impl Handshake {
             return;
         }
         let Ok(permit) = self.connections.try_acquire(network_prefix(address.ip())) else {
-            count_refused(self.listener);
+            count_refused(self.port.name());
             return;
         };
         // There is none on the join listener; on the others the verifier has accepted it.

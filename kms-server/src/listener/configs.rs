@@ -1,76 +1,156 @@
-//! The TLS configurations of the three listeners. They are replaced when the node's certificate is
-//! renewed.
+//! The TLS configurations of the three listeners.
+//!
+//! One is made for each handshake, from the node's certificate and the authorities of its state. So
+//! there is no copy that could lag behind a rotation, a restore or a snapshot.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use common::error::Error;
 use net::identity::{Identity, Role};
 use net::tls::{
     ALPN_H2, ExpectedPeer, ExpiryCheck, client_verifier, join_server_config, server_config,
     server_config_with,
 };
 use rustls::ServerConfig;
+use rustls_pki_types::CertificateDer;
 
+use crate::ca::chain;
+use crate::limits::HANDSHAKE_RENEWAL_WAIT;
 use crate::listener::peer_verifier::{KnownPeers, PeerVerifier};
+use crate::raft::Replica;
+use crate::state::Index;
 
-/// The certificate that each listener presents, and those that it demands. Read at each handshake.
+/// Whom a listener serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Port {
+    /// Clients: they need a certificate of a trusted authority, in any role.
+    Api,
+    /// Peers: they need a member's key.
+    Peer,
+    /// Joiners: they need no certificate.
+    Join,
+}
+
+impl Port {
+    /// Its name in the log and in metrics.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Api => "api",
+            Self::Peer => "peer",
+            Self::Join => "join",
+        }
+    }
+}
+
+/// The certificate that each listener presents, and those that it demands.
 pub(crate) struct TlsConfigs {
-    /// For clients: they need a certificate of the authority, in any role.
-    pub(crate) api: Arc<ArcSwap<ServerConfig>>,
-    /// For peers: they need a member's key.
-    pub(crate) peer: Arc<ArcSwap<ServerConfig>>,
-    /// For joiners: they need no certificate.
-    pub(crate) join: Arc<ArcSwap<ServerConfig>>,
+    identity: Arc<ArcSwap<Identity>>,
+    replica: Replica,
     known: Arc<dyn KnownPeers>,
 }
 
 impl TlsConfigs {
-    /// Makes all three.
-    ///
     /// # Errors
-    /// When the identity's authority cannot be used.
+    /// When the authorities cannot be used.
     pub(crate) fn new(
-        identity: &Identity,
+        identity: Arc<ArcSwap<Identity>>,
+        replica: Replica,
         known: Arc<dyn KnownPeers>,
-    ) -> Result<Self, common::error::Error> {
-        Ok(Self {
-            api: Arc::new(ArcSwap::from_pointee(api(identity)?)),
-            peer: Arc::new(ArcSwap::from_pointee(peer(identity, &known)?)),
-            join: Arc::new(ArcSwap::from_pointee(join_server_config(identity)?)),
+    ) -> Result<Self, Error> {
+        let configs = Self {
+            identity,
+            replica,
             known,
-        })
+        };
+
+        // A node that could accept no client does not start.
+        configs.build(Port::Api)?;
+        Ok(configs)
     }
 
-    /// Makes every later handshake use `identity`.
+    /// The configuration for a handshake that begins now.
     ///
     /// # Errors
-    /// When the identity's authority cannot be used. The present configurations then stay.
-    pub(crate) fn replace(&self, identity: &Identity) -> Result<(), common::error::Error> {
-        let configs = (
-            api(identity)?,
-            peer(identity, &self.known)?,
-            join_server_config(identity)?,
-        );
-        self.api.store(Arc::new(configs.0));
-        self.peer.store(Arc::new(configs.1));
-        self.join.store(Arc::new(configs.2));
-        Ok(())
+    /// When the authorities cannot be used.
+    pub(crate) async fn for_handshake(&self, port: Port) -> Result<ServerConfig, Error> {
+        // Peers know this node by its key, and the renewal needs them.
+        if port != Port::Peer {
+            wait_for_renewal(&self.replica, &self.identity, HANDSHAKE_RENEWAL_WAIT).await;
+        }
+        self.build(port)
     }
+
+    fn build(&self, port: Port) -> Result<ServerConfig, Error> {
+        let own = self.identity.load();
+        let authorities = self.replica.read(|index| trusted_authorities(index, &own));
+        let identity = own.with_ca(authorities);
+
+        match port {
+            Port::Api => api(&identity),
+            Port::Peer => peer(&identity, &self.known),
+            Port::Join => join_server_config(&identity),
+        }
+    }
+}
+
+/// Whether the node's certificate is from another authority than the one that signs for nodes.
+/// Clients that have followed `retire` refuse it.
+pub(crate) fn has_retired_issuer(replica: &Replica, identity: &Identity) -> bool {
+    let signer = replica.read(|index| {
+        let cluster = index.cluster().filter(|_| index.authority_steps() > 0)?;
+        cluster.ca_certificates.first().cloned()
+    });
+    signer.is_some_and(|signer| !chain::is_issued_by(identity.certificate(), &signer))
+}
+
+/// Waits while the node's certificate has a retired issuer, but no longer than `limit`: without a
+/// leader it is not renewed, and the node must still serve whoever accepts it.
+pub(crate) async fn wait_for_renewal(
+    replica: &Replica,
+    identity: &ArcSwap<Identity>,
+    limit: Duration,
+) {
+    let deadline = sys::clock::monotonic() + limit;
+    let mut checked = identity.load_full();
+
+    while has_retired_issuer(replica, &checked) {
+        // Each check verifies a signature, so it is repeated only for another certificate.
+        while Arc::ptr_eq(&checked, &identity.load_full()) {
+            if deadline <= sys::clock::monotonic() {
+                return;
+            }
+            tokio::time::sleep(RENEWAL_POLL).await;
+        }
+        checked = identity.load_full();
+    }
+}
+
+/// Those of the state. Until a new node has applied its own joining, the authorities that came with
+/// its certificate are newer.
+fn trusted_authorities(index: &Index, own: &Identity) -> Vec<CertificateDer<'static>> {
+    let has_joined = index.identity(Role::Node.into(), own.id().id()).is_some();
+    if !has_joined {
+        return own.ca().to_vec();
+    }
+
+    let trusted = index.trusted_authorities().into_iter();
+    trusted.map(CertificateDer::from).collect()
 }
 
 /// The API's middleware checks the dates, so that the refusal has a reason, and an expired
 /// certificate can be renewed.
-fn api(identity: &Identity) -> Result<ServerConfig, common::error::Error> {
+fn api(identity: &Identity) -> Result<ServerConfig, Error> {
     let clients = ExpectedPeer::of(identity.id().trust_domain(), Role::ALL);
     server_config(identity, clients, ExpiryCheck::LeftToTheServer, ALPN_H2)
 }
 
-fn peer(
-    identity: &Identity,
-    known: &Arc<dyn KnownPeers>,
-) -> Result<ServerConfig, common::error::Error> {
+fn peer(identity: &Identity, known: &Arc<dyn KnownPeers>) -> Result<ServerConfig, Error> {
     let nodes = ExpectedPeer::of(identity.id().trust_domain(), &[Role::Node]);
     let authority = client_verifier(identity, nodes, ExpiryCheck::LeftToTheServer)?;
     let verifier = PeerVerifier::new(Arc::clone(known), authority);
     server_config_with(identity, verifier, ALPN_H2)
 }
+
+const RENEWAL_POLL: Duration = Duration::from_millis(20);

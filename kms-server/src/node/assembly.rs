@@ -125,11 +125,12 @@ pub(super) async fn assemble(
 
 fn with_tls(node: Arc<NodeContext>) -> Result<NodeParts, NodeError> {
     let known: Arc<dyn KnownPeers> = Arc::new(ReplicaPeers(node.replica.clone()));
-    let configs = Arc::new(TlsConfigs::new(&node.identity.load(), Arc::clone(&known))?);
+    let identity = Arc::clone(&node.identity);
+    let configs = TlsConfigs::new(identity, node.replica.clone(), Arc::clone(&known))?;
 
     Ok(NodeParts {
         node,
-        configs,
+        configs: Arc::new(configs),
         known,
     })
 }

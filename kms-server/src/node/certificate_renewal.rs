@@ -21,28 +21,28 @@ use crate::api::forwarded_write::IssueRequest;
 use crate::api::identities::issue::renew;
 use crate::api::identities::stored_certificate;
 use crate::api::request::RequestContext;
-use crate::ca::{ServerNames, chain};
-use crate::listener::configs::TlsConfigs;
+use crate::ca::ServerNames;
+use crate::listener::configs::has_retired_issuer;
 use crate::node::NodeError;
 use crate::state::{Index, Role};
 
 /// Checks once a second until the node drains: after a year without power, or after a clock was
-/// corrected, clients wait for the new certificate.
-pub(super) async fn renewal_loop(
-    node: &Arc<NodeContext>,
-    directory: &IdentityDir,
-    configs: &TlsConfigs,
-) {
+/// corrected, clients wait for the new certificate. Also checks at once after a step of a rotation,
+/// since handshakes wait for the renewal after `retire`.
+pub(super) async fn renewal_loop(node: &Arc<NodeContext>, directory: &IdentityDir) {
     let mut pause = INTERVAL;
     let mut backoff = Backoff::new(INTERVAL, RETRY_MAX);
     let mut begun_at = sys::clock::monotonic();
     let mut earliest_ms = u64::MAX;
     let mut report_at = begun_at;
+    let mut steps = node.replica.read(Index::authority_steps);
     loop {
         tokio::select! {
             () = node.draining.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
+            () = next_authority_step(node, steps) => {}
         }
+        steps = node.replica.read(Index::authority_steps);
         pause = INTERVAL;
         let now_ms = node.replica.agreed_ms();
         let begins_ms = node.identity.load().facts().not_before_ms;
@@ -63,7 +63,7 @@ pub(super) async fn renewal_loop(
             continue;
         }
 
-        let renewed = renew_own(node, directory, configs).await;
+        let renewed = renew_own(node, directory).await;
         match &renewed {
             Ok(()) => tracing::info!("the node's certificate was renewed"),
             Err(error) => tracing::warn!(%error, "the node's certificate was not renewed yet"),
@@ -80,6 +80,26 @@ pub(super) async fn renewal_loop(
     }
 }
 
+/// Waits until the state has another number of steps than `steps`.
+async fn next_authority_step(node: &NodeContext, steps: u64) {
+    loop {
+        let next_index = node.replica.applied_index() + 1;
+        if node.replica.read(Index::authority_steps) != steps {
+            return;
+        }
+
+        if node
+            .replica
+            .wait_applied(next_index, RETRY_MAX)
+            .await
+            .is_err()
+        {
+            // The caller's pause, which is no longer, ends the wait.
+            return std::future::pending().await;
+        }
+    }
+}
+
 fn is_due(node: &NodeContext) -> bool {
     let identity = node.identity.load();
     identity
@@ -87,20 +107,11 @@ fn is_due(node: &NodeContext) -> bool {
         .is_due_for_renewal(node.replica.agreed_ms())
         || lacks_names(node, &identity)
         || lacks_authority_step(node, &identity)
-        || has_retired_issuer(node, &identity)
+        // A crash between the writes of `ca.pem` and `cert.pem` leaves the former certificate.
+        || has_retired_issuer(&node.replica, &identity)
 }
 
-/// A crash between the writes of `ca.pem` and `cert.pem` leaves the former certificate.
-fn has_retired_issuer(node: &NodeContext, identity: &Identity) -> bool {
-    let signer = node.replica.read(|index| {
-        let cluster = index.cluster().filter(|_| index.authority_steps() > 0)?;
-        cluster.ca_certificates.first().cloned()
-    });
-    signer.is_some_and(|signer| !chain::is_issued_by(identity.certificate(), &signer))
-}
-
-/// Whether the authorities have changed since the certificate was issued. The listeners trust those
-/// that came with it.
+/// Whether the authorities have changed since the certificate was issued.
 fn lacks_authority_step(node: &NodeContext, identity: &Identity) -> bool {
     let id = identity.id().id();
     let key = &identity.facts().spki_sha256;
@@ -121,11 +132,7 @@ fn lacks_names(node: &NodeContext, identity: &Identity) -> bool {
     format >= NAMES_SINCE && names.are_missing_in(identity.certificate())
 }
 
-async fn renew_own(
-    node: &Arc<NodeContext>,
-    directory: &IdentityDir,
-    configs: &TlsConfigs,
-) -> Result<(), NodeError> {
+async fn renew_own(node: &Arc<NodeContext>, directory: &IdentityDir) -> Result<(), NodeError> {
     // The key is retained: peers identify this node by it.
     let csr_der = off_runtime(directory, IdentityDir::create_csr).await?;
     let request = IssueRequest {
@@ -142,7 +149,6 @@ async fn renew_own(
         .collect();
     let made = move |directory: &IdentityDir| directory.identity_with(&der, &ca);
     let identity = Arc::new(off_runtime(directory, made).await?);
-    configs.replace(&identity)?;
     // Used before it is stored: a full disk must not cost a good certificate.
     node.identity.store(Arc::clone(&identity));
     off_runtime(directory, move |directory| directory.store(&identity)).await

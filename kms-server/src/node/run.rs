@@ -15,7 +15,8 @@ use tokio_util::sync::CancellationToken;
 use crate::api::context::NodeContext;
 use crate::api::{refusals, refused_calls};
 use crate::config::Config;
-use crate::node::assembly::{NodeParts, assemble};
+use crate::listener::configs::wait_for_renewal;
+use crate::node::assembly::assemble;
 use crate::node::identity_file::IdentityFile;
 use crate::node::layout::Layout;
 use crate::node::listeners::Listeners;
@@ -81,7 +82,7 @@ async fn run_node(config: Config, stop: NodeFuture) -> Result<(), NodeError> {
     let mut anchoring = sys::task::spawn("anchors", anchoring);
     let jobs = sys::task::spawn(
         "background-jobs",
-        background_jobs(assembled, layout.clone()),
+        background_jobs(assembled.node, layout.clone()),
     );
 
     let outcome = tokio::select! {
@@ -146,6 +147,8 @@ async fn start(
     if let Err(why) = crate::api::unseal::refresh(node).await {
         tracing::debug!(error = %why, "not unsealed at the start");
     }
+    // It may have stopped between `retire` and its renewal.
+    wait_for_renewal(&node.replica, &node.identity, READY_RENEWAL_WAIT).await;
     ops.set_ready(true);
     tracing::info!(node = %node.id, api = node.addresses.api, "the node is ready");
     if let Err(error) = sys::notify::ready() {
@@ -160,8 +163,7 @@ async fn anchoring(node: Arc<NodeContext>, layout: Layout) {
 }
 
 /// The background jobs of a node, until it drains.
-async fn background_jobs(assembled: NodeParts, layout: Layout) {
-    let NodeParts { node, configs, .. } = assembled;
+async fn background_jobs(node: Arc<NodeContext>, layout: Layout) {
     let tls = IdentityDir::new(layout.tls());
     tokio::join!(
         time_job::comparison_loop(&node),
@@ -179,7 +181,7 @@ async fn background_jobs(assembled: NodeParts, layout: Layout) {
         Box::pin(secret_expiry::expiry_loop(&node)),
         backup_job::backup_loop(&node),
         backup_job::audit_copy_loop(&node, &layout),
-        certificate_renewal::renewal_loop(&node, &tls, &configs),
+        certificate_renewal::renewal_loop(&node, &tls),
         leadership::step_down_when_unfit(&node),
         crate::node::settle_loop(&node),
         removal::remove_replaced_nodes(&node),
@@ -205,4 +207,6 @@ async fn sweep(node: &NodeContext, draining: CancellationToken) {
 }
 
 const READY_POLL: Duration = Duration::from_millis(20);
+/// Enough for an election and a renewal, if the other nodes run.
+const READY_RENEWAL_WAIT: Duration = Duration::from_secs(10);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);

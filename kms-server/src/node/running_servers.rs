@@ -14,6 +14,7 @@ use crate::limits::{
     JOIN_CONNECTIONS_PER_ADDRESS_MAX, PEER_CONNECTIONS_MAX,
 };
 use crate::listener::accept::Acceptor;
+use crate::listener::configs::Port;
 use crate::node::NodeError;
 use crate::node::assembly::NodeParts;
 use crate::node::leadership::hand_over;
@@ -39,9 +40,9 @@ impl RunningServers {
         let mut inner = JoinSet::new();
 
         let api = Acceptor {
-            name: "api",
+            port: Port::Api,
             listener: listeners.api.listener,
-            config: Arc::clone(&configs.api),
+            configs: Arc::clone(configs),
             connections_max: API_CONNECTIONS_MAX,
             per_address_max: API_CONNECTIONS_MAX,
         };
@@ -51,9 +52,9 @@ impl RunningServers {
         outer.spawn(serve_api(Arc::clone(node), accepted, stop).map(|end| ended("api", end)));
 
         let join = Acceptor {
-            name: "join",
+            port: Port::Join,
             listener: listeners.join.listener,
-            config: Arc::clone(&configs.join),
+            configs: Arc::clone(configs),
             connections_max: JOIN_CONNECTIONS_MAX,
             per_address_max: JOIN_CONNECTIONS_PER_ADDRESS_MAX,
         };
@@ -63,9 +64,9 @@ impl RunningServers {
         outer.spawn(serve_join(Arc::clone(node), accepted, stop).map(|end| ended("join", end)));
 
         let peer = Acceptor {
-            name: "peer",
+            port: Port::Peer,
             listener: listeners.peer.listener,
-            config: Arc::clone(&configs.peer),
+            configs: Arc::clone(configs),
             connections_max: PEER_CONNECTIONS_MAX,
             per_address_max: PEER_CONNECTIONS_MAX,
         };

@@ -12,11 +12,11 @@ use kms_client::model::{AuthorityState, AuthorityStep, RotationOptions};
 use kms_server::audit::AnchorsDocument;
 use kms_server::backup::Backup;
 use kms_server::node::Undone;
-use net::identity::{IdentityDir, NodeId, Role, certificates_pem};
+use net::identity::{Identity, IdentityDir, NodeId, Role, certificates_pem};
 use net::tls::pem_file;
 
 use crate::approvals::approve_only;
-use crate::harness::{Cluster, RunningNode, TTL, eventually};
+use crate::harness::{Cluster, RunningNode, TTL, eventually, seal};
 use crate::recovery::{NewHost, file_secret, reason, rotated, save, saved, schedule};
 
 /// Bob requests, and the first operator approves.
@@ -74,7 +74,7 @@ async fn nodes_follow(client: &Client, but: usize) {
     .await;
 }
 
-/// The state counts a node's renewal a moment before its listeners use it.
+/// After `retire`, a busy node may renew later than a handshake waits for it.
 async fn renew(client: &Client) {
     eventually("a renewed certificate is accepted", || async {
         client.renew_certificate().await.is_ok()
@@ -233,6 +233,72 @@ async fn the_next_key_is_rewrapped_and_a_backup_of_each_stage_restores() {
         }
         host.node.stop().await;
     }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restored_node_accepts_the_active_authority_from_its_first_connection() {
+    let cluster = Cluster::of_one().await;
+    let operators = Operators::of(&cluster).await;
+    operators.take(Prepare, 0).await;
+    operators.take(Activate, 0).await;
+    let backup = save(&cluster, "activated").await;
+
+    let restored = NewHost::restore(&backup, file_secret(&cluster), false).await;
+    let mut host = restored.unwrap();
+    let bob = host.client(&cluster.dir.path().join("operator-bob"));
+    bob.cluster_status().await.unwrap();
+
+    host.node.stop().await;
+    cluster.stop().await;
+}
+
+/// The folder of the first node's certificates.
+fn node_identity(cluster: &Cluster) -> IdentityDir {
+    IdentityDir::new(cluster.nodes[0].file.data_dir.join("tls"))
+}
+
+/// Restarts the only node as if it had stopped before it could replace the certificate `former`.
+async fn restart_with(cluster: &mut Cluster, former: &Identity) {
+    cluster.nodes[0].stop().await;
+    node_identity(cluster).store(former).unwrap();
+    cluster.nodes[0] = RunningNode::start(cluster.nodes[0].file.clone()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_cannot_renew_accepts_the_authorities_of_its_state() {
+    let mut cluster = Cluster::of_one().await;
+    let operators = Operators::of(&cluster).await;
+    let former = node_identity(&cluster).load().unwrap();
+    operators.take(Prepare, 0).await;
+    operators.take(Activate, 0).await;
+
+    // Sealed, it issues no certificate.
+    std::fs::remove_file(seal(cluster.dir.path())).unwrap();
+    restart_with(&mut cluster, &former).await;
+
+    let status = cluster.operator().cluster_status().await.unwrap();
+    assert!(status.nodes[0].sealed);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_is_ready_neither_presents_nor_accepts_the_retired_authority() {
+    let mut cluster = Cluster::of_one().await;
+    let operators = Operators::of(&cluster).await;
+    operators.take(Prepare, 0).await;
+    // It trusts both authorities, and has a certificate of the former one.
+    drop(cluster.enlist(Role::App, "late").await);
+    operators.take(Activate, 0).await;
+    let former = node_identity(&cluster).load().unwrap();
+    operators.take(Retire, 0).await;
+
+    restart_with(&mut cluster, &former).await;
+
+    let late = Client::open(cluster.dir.path().join("app-late")).unwrap();
+    let refused = late.renew_certificate().await;
+    assert_eq!(reason(refused), Some(Reason::CertificateForeign));
+    cluster.operator().cluster_status().await.unwrap();
     cluster.stop().await;
 }
 

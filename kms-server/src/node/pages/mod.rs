@@ -24,6 +24,7 @@ use self::status_cache::StatusCache;
 use crate::api::context::NodeContext;
 use crate::api::health::has_quorum;
 use crate::limits::{OPS_CONNECTION_AGE_MAX, OPS_CONNECTIONS_MAX, OPS_STATUS_TTL};
+use crate::listener::configs::has_retired_issuer;
 use crate::raft::ReplicaRole;
 
 #[derive(Clone)]
@@ -79,6 +80,10 @@ impl Ops {
         if !has_quorum(&self.node).await {
             let remedy = "start most of the nodes, and check the network between them";
             return Status::bad("no leader with a quorum answers", remedy);
+        }
+        if has_retired_issuer(&self.node.replica, &self.node.identity.load()) {
+            let remedy = "the node renews it by itself; its log says why it has not";
+            return Status::bad("its certificate is of a retired authority", remedy);
         }
         Status::observed_now("a leader with a quorum answered")
     }

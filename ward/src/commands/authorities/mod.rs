@@ -196,7 +196,7 @@ fn warn_if_forced(options: RotationOptions, obstacles: &[String]) {
 /// Lets the nodes and this operator follow the step that was taken.
 async fn follow_step(client: &Client) -> Result<AuthorityRotation, Failure> {
     let follow = async {
-        // Nodes first: they accept a new authority's certificates only once they have renewed.
+        // Nodes first: up to 0.4.0, they accept a new authority only once they have renewed.
         let begun = sys::clock::monotonic();
         while begun.elapsed() < NODES_WAIT {
             let pending = client.describe_authority_rotation().await?.pending;
