@@ -4,7 +4,7 @@
 default:
     @just --list
 
-# Find what is wrong without running the tests; writes nothing but build output.
+# Find what is wrong without running the tests; writes only to the shared build.
 check:
     .ci/check
 
@@ -18,16 +18,21 @@ fix:
 test:
     cargo test --workspace
 
+# Chosen tests, in the build that CI shares: `just t -p findings --lib NAME`.
+[positional-arguments]
+t *args:
+    .ci/shared-build cargo t "$@"
+
 # The unit tests and the checks of the repository.
 quick:
-    cargo test --workspace --lib
-    cargo test --workspace --test tidy -- --include-ignored
+    .ci/shared-build cargo t --workspace --lib
+    .ci/shared-build cargo t -p tidy --test tidy -- --include-ignored
 
-# The tests of the README, then those of CI, and the times of the slowest.
+# The tests of the README, then those of CI, and the times of the dearest.
 test-all:
     .ci/test
 
-# Other builds and campaigns: all, or versions, fuzz, planted, measurements, memory or systemd.
+# Advisories, other builds and campaigns: all, or one part (docs/reference/testing.md).
 release-check *args:
     .ci/release-check {{ args }}
 

@@ -1,5 +1,5 @@
-//! The reason in a test's `#[ignore]` puts it into a tier (ADR 0064). `.ci/tiers` selects by these
-//! reasons, so there are no others.
+//! The reason in a test's `#[ignore]` puts it into a tier (ADR 0064). `.ci/tiers.py` selects by
+//! these reasons, so there are no others.
 
 use crate::Violation;
 use crate::tree::File;
