@@ -16,6 +16,8 @@ const { WARD, WARD_HOME, FREE_ADDRESSES = "" } = process.env;
 
 /** Long enough for a loaded machine; a condition that holds ends the wait at once. */
 const WAIT_MS_MAX = 60_000;
+const PAUSE_MS_MIN = 50;
+const PAUSE_MS_MAX = 1_000;
 
 const children = [];
 const addresses = FREE_ADDRESSES.split(" ");
@@ -73,11 +75,17 @@ async function startConsole(...options) {
   return running;
 }
 
-/** Waits until `condition` returns something. */
+/** Waits until `condition` returns something. As in testkit, a slow poll lengthens the pause. */
 async function waitFor(what, condition) {
-  for (const start = performance.now(); performance.now() - start < WAIT_MS_MAX; await pause(50)) {
+  const start = performance.now();
+
+  while (performance.now() - start < WAIT_MS_MAX) {
+    const polled = performance.now();
     const value = await condition();
     if (value) return value;
+
+    const pauseMs = 4 * (performance.now() - polled);
+    await pause(Math.min(Math.max(pauseMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
   }
   throw new Error(`waited in vain for ${what}`);
 }
