@@ -15,7 +15,6 @@ use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::refusals;
 use crate::api::request::{RequestContext, principal, record_text};
-use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::{Action, RequestAttributes, Resource};
 use crate::state::Index;
 
@@ -62,7 +61,7 @@ pub(crate) async fn refused_identities(
     let mut queries = Vec::new();
     for other in members.iter().filter(|it| it.node_id != node.id) {
         let status = node.peers.status(other.node_id, &other.member);
-        queries.push(tokio::time::timeout(PEER_STATUS_TIMEOUT, status));
+        queries.push(tokio::time::timeout(node.peers.status_timeout, status));
     }
     let answers = join_all(queries).await.into_iter().flatten().flatten();
     let mut identities = node.refused_calls.identities(sys::clock::monotonic());

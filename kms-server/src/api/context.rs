@@ -4,6 +4,7 @@
 //! `node::assembly` makes it once, for all listeners.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use common::disk::DiskMonitor;
@@ -31,6 +32,7 @@ use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, Pending, PendingContainments};
 use crate::crypto::CryptoEngine;
+use crate::limits::REQUEST_DEADLINE;
 use crate::policy;
 use crate::quota::Quotas;
 use crate::raft::peer::LeaderFitness;
@@ -109,6 +111,11 @@ pub(crate) struct NodeContext {
 impl NodeContext {
     pub(crate) fn leads(&self) -> bool {
         self.replica.status().role == ReplicaRole::Leader
+    }
+
+    /// The longest that a request waits for its answer.
+    pub(crate) fn request_deadline(&self) -> Duration {
+        self.replica.timer_factor().scale(REQUEST_DEADLINE)
     }
 
     /// The generation of what this node has applied.

@@ -37,7 +37,6 @@ use crate::api::request_limits::{IdentityRate, RequestPermits};
 use crate::api::verb_modes::{Mode, ServedBy};
 use crate::api::verbs::Verb;
 use crate::api::{grpc_errors, member_pace, refusals};
-use crate::limits::REQUEST_DEADLINE;
 use crate::listener::accept::PeerInfo;
 use crate::raft::limits::IDENTITY_AGE_MAX;
 use crate::state::Role;
@@ -425,8 +424,9 @@ impl Service<Request<Body>> for CheckedServices {
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         // The deadline is set here and not when the future is first polled: tonic sets one for the
         // same header after this call, and a refusal by tonic would have no reason.
-        let timeout = grpc_timeout(request.headers()).unwrap_or(REQUEST_DEADLINE);
-        let deadline = Instant::now() + timeout.min(REQUEST_DEADLINE);
+        let longest = self.middleware.node.request_deadline();
+        let timeout = grpc_timeout(request.headers()).unwrap_or(longest);
+        let deadline = Instant::now() + timeout.min(longest);
         let middleware = self.middleware.clone();
         // The services that were polled ready go with this request; their clone serves the next.
         let ready = self.services.clone();

@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use net::dialer;
@@ -18,22 +19,25 @@ use ward_proto::peer::v1::{
 };
 
 use crate::limits::{PEER_MESSAGE_BYTES_MAX, PEER_STATUS_TIMEOUT};
-use crate::raft::Member;
 use crate::raft::network::request_for;
 use crate::raft::peer::{LeaderFitness, PeerConnector};
+use crate::raft::{Member, TimerFactor};
 use crate::state::NodeId;
 
 pub(crate) struct NodeClients {
     connector: Arc<dyn PeerConnector>,
     channels: Mutex<HashMap<NodeId, (Member, Channel)>>,
+    /// A member that does not report its status within this counts as unreachable.
+    pub(crate) status_timeout: Duration,
 }
 
 impl NodeClients {
     /// Connects by `connector`, which verifies each peer.
-    pub(crate) fn new(connector: Arc<dyn PeerConnector>) -> Self {
+    pub(crate) fn new(connector: Arc<dyn PeerConnector>, timer_factor: TimerFactor) -> Self {
         Self {
             connector,
             channels: Mutex::new(HashMap::new()),
+            status_timeout: timer_factor.scale(PEER_STATUS_TIMEOUT),
         }
     }
 
@@ -53,7 +57,7 @@ impl NodeClients {
         let request = request_for(node, GetNodeStatusRequest {});
         let mut client = self.client(node, member);
         let response = client.get_node_status(request);
-        match tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await {
+        match tokio::time::timeout(self.status_timeout, response).await {
             Ok(Ok(response)) if response.get_ref().unable_to_lead => LeaderFitness::Unable,
             Ok(Ok(response)) if response.get_ref().unfit_to_lead => LeaderFitness::Unfit,
             Ok(Ok(response)) if response.get_ref().clock_behind => LeaderFitness::ClockWrong,
@@ -65,7 +69,7 @@ impl NodeClients {
     /// Requests the time of a member's clock; none if it does not respond in time.
     pub(crate) async fn wall_ms(&self, node: NodeId, member: &Member) -> Option<u64> {
         let response = self.status(node, member);
-        let status = tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await;
+        let status = tokio::time::timeout(self.status_timeout, response).await;
         let wall_ms = status.ok()?.ok()?.wall_ms;
         (wall_ms > 0).then_some(wall_ms)
     }
@@ -79,7 +83,7 @@ impl NodeClients {
     ) -> Option<GetAuditHeadResponse> {
         let mut client = self.client(node, member);
         let response = client.get_audit_head(request_for(node, request));
-        match tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await {
+        match tokio::time::timeout(self.status_timeout, response).await {
             Ok(Ok(answer)) => Some(answer.into_inner()),
             Ok(Err(_)) | Err(_) => None,
         }

@@ -8,6 +8,7 @@ mod check;
 mod file;
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 pub use backup::BackupSchedule;
@@ -19,6 +20,7 @@ pub use net::address::{AddressError, HostPort};
 use thiserror::Error;
 
 use crate::containment::LEASE;
+pub use crate::raft::TimerFactor;
 use crate::raft::limits::{PROMOTION_DELAY, SNAPSHOT_ENTRIES};
 use crate::seal::{SealSettings, TokenSettings};
 use crate::state::{Addresses, DESTRUCTION_WAIT_MIN_S};
@@ -41,6 +43,8 @@ pub struct Config {
     pub snapshot_entries: u64,
     /// How long a gateway's lease runs. Not configurable: every node of a cluster grants the same.
     pub lease: Duration,
+    /// Stretches the timers of Raft, and the deadlines that must outlast them. Not configurable.
+    pub timer_factor: TimerFactor,
     /// The shortest waiting period of a destruction, in seconds. Not configurable.
     pub destruction_wait_min_s: u32,
     /// Whether one operator may change a service that is in use, and approve firmware.
@@ -177,6 +181,7 @@ impl Config {
             promotion_delay: promotion_delay(file.membership.as_ref())?,
             snapshot_entries: snapshot_entries(file.log.as_ref())?,
             lease: LEASE,
+            timer_factor: TIMER_FACTOR.get().copied().unwrap_or(TimerFactor::ONE),
             destruction_wait_min_s: DESTRUCTION_WAIT_MIN_S,
             one_machine: file.one_machine,
             require_hybrid_key_exchange: file.require_hybrid_key_exchange,
@@ -213,6 +218,14 @@ impl Config {
         }
     }
 }
+
+/// Sets the factor of all settings that this process loads later. The first call counts. No program
+/// of the product calls it.
+pub fn set_timer_factor_for_tests(factor: TimerFactor) {
+    TIMER_FACTOR.get_or_init(|| factor);
+}
+
+static TIMER_FACTOR: OnceLock<TimerFactor> = OnceLock::new();
 
 fn promotion_delay(section: Option<&MembershipSection>) -> Result<Duration, ConfigError> {
     let written = section.and_then(|section| section.steady_s);

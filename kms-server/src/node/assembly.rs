@@ -79,6 +79,7 @@ pub(super) async fn assemble(
         format_known: FORMAT_VERSION,
         promotion_delay: config.promotion_delay,
         snapshot_entries: config.snapshot_entries,
+        timer_factor: config.timer_factor,
         mark_initialised: marker(layout.root().to_owned(), file.clone()),
     })
     .await?;
@@ -106,7 +107,7 @@ pub(super) async fn assemble(
         audit_readers: RecentReaders::default(),
         provider_keys: ProviderKeys::new(),
         refused_calls: RefusedCalls::default(),
-        peers: NodeClients::new(connector),
+        peers: NodeClients::new(connector, config.timer_factor),
         execute_forwarded: crate::api::execute_forwarded::execute,
         writes: WriteTasks::new(),
         security_reviews: SerialWork::default(),

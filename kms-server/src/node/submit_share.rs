@@ -63,9 +63,8 @@ pub async fn submit_share(
         },
         public_key: public_key_of(&identity)?,
     };
-    let clients = NodeClients::new(NodeConnector::new(Arc::new(ArcSwap::from_pointee(
-        identity,
-    ))));
+    let connector = NodeConnector::new(Arc::new(ArcSwap::from_pointee(identity)));
+    let clients = NodeClients::new(connector, config.timer_factor);
     let request = SubmitShareRequest {
         share: share.text().to_string(),
         collector: collector.unwrap_or_default(),

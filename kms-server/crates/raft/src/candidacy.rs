@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::limits::{SEALED_ELECTION_TIMEOUT, SEALED_INTERVAL};
-use crate::RaftHandle;
+use crate::{RaftHandle, TimerFactor};
 
 /// Whether this node may campaign, and why not.
 #[derive(Clone, Debug)]
@@ -27,23 +27,26 @@ struct State {
     stopping: bool,
     /// When a leader last sent something, or the node started.
     leader_contact: Instant,
+    /// After how long without a leader it campaigns although it is sealed.
+    sealed_timeout: Duration,
 }
 
 impl State {
     fn may_campaign(&self) -> bool {
         !self.torn
             && !self.stopping
-            && (!self.sealed || self.leader_contact.elapsed() >= SEALED_ELECTION_TIMEOUT)
+            && (!self.sealed || self.leader_contact.elapsed() >= self.sealed_timeout)
     }
 }
 
 impl Candidacy {
-    pub(super) fn new(raft: RaftHandle, sealed: bool) -> Self {
+    pub(super) fn new(raft: RaftHandle, sealed: bool, timer_factor: TimerFactor) -> Self {
         let state = State {
             torn: false,
             sealed,
             stopping: false,
             leader_contact: sys::clock::monotonic(),
+            sealed_timeout: timer_factor.scale(SEALED_ELECTION_TIMEOUT),
         };
         let candidacy = Self {
             raft,

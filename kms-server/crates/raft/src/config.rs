@@ -8,8 +8,8 @@ use std::{fmt, io};
 
 use kms_server_state::NodeId;
 
-use crate::Member;
 use crate::peer::PeerConnector;
+use crate::{Member, TimerFactor};
 
 #[derive(Clone)]
 pub struct ReplicaConfig {
@@ -32,6 +32,7 @@ pub struct ReplicaConfig {
     pub promotion_delay: Duration,
     /// How many entries after a snapshot the next one is written.
     pub snapshot_entries: u64,
+    pub timer_factor: TimerFactor,
     /// Writes `initialised` into the identity file, durably. Called once, off the runtime, before
     /// the first vote or entry of a node that was not initialised is acknowledged.
     pub mark_initialised: Arc<dyn Fn() -> io::Result<()> + Send + Sync>,

@@ -25,7 +25,7 @@ impl Replica {
             MemberContact {
                 node_id: node.0,
                 last_contact_ms: answered.map(|at| millis(at.elapsed())),
-                heard: answers(&metrics, *node),
+                heard: answers(&metrics, *node, self.timer_factor()),
                 lag_entries: last.saturating_sub(matched.map_or(0, |matched| matched.index)),
                 steady_ms: self.inner.membership.caught_up_for(*node).map(millis),
                 leaving: self.read(|index| is_removed(index, *node)),
@@ -47,14 +47,15 @@ impl Replica {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         let confirmed = metrics.last_quorum_acked.as_ref()?;
-        if millis(confirmed.elapsed()) > ELECTION_TIMEOUT_MAX_MS {
+        let factor = self.timer_factor();
+        if millis(confirmed.elapsed()) > factor.scale_ms(ELECTION_TIMEOUT_MAX_MS) {
             return None;
         }
 
         let members = metrics.membership_config.membership().nodes();
         let unreachable = members
             .map(|(node, _)| *node)
-            .filter(|node| *node != self.inner.node_id && !answers(&metrics, *node));
+            .filter(|node| *node != self.inner.node_id && !answers(&metrics, *node, factor));
         Some(unreachable.collect())
     }
 }

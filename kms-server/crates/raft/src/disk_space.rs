@@ -42,7 +42,8 @@ impl Replica {
         }
         let voters = metrics.membership_config.membership().voter_ids();
         let others = voters.filter(|voter| *voter != own).map(|voter| {
-            match (answers(&metrics, voter), full.contains(&voter)) {
+            let answers = answers(&metrics, voter, self.timer_factor());
+            match (answers, full.contains(&voter)) {
                 (false, _) => Disk::Unknown,
                 (true, true) => Disk::Full,
                 (true, false) => Disk::HasSpace,

@@ -42,7 +42,7 @@ impl Replica {
         if !members.voter_ids().any(|voter| voter == node) {
             return Err(TransferError::NoVote { node });
         }
-        if has_caught_up(&metrics, node) {
+        if has_caught_up(&metrics, node, self.timer_factor()) {
             Ok(())
         } else {
             Err(TransferError::Behind { node })
@@ -56,7 +56,7 @@ impl Replica {
     ///
     /// As [`Self::check_transfer_target`].
     pub async fn wait_transfer_target(&self, node: NodeId) -> Result<(), TransferError> {
-        let deadline = sys::clock::monotonic() + TRANSFER_TIMEOUT;
+        let deadline = sys::clock::monotonic() + self.timer_factor().scale(TRANSFER_TIMEOUT);
         loop {
             match self.check_transfer_target(node) {
                 Err(TransferError::Behind { .. }) if sys::clock::monotonic() < deadline => {
@@ -89,7 +89,8 @@ impl Replica {
                 }
             }
         };
-        match tokio::time::timeout(HAND_OVER_TIMEOUT, handed_over).await {
+        let timeout = self.timer_factor().scale(HAND_OVER_TIMEOUT);
+        match tokio::time::timeout(timeout, handed_over).await {
             Ok(leader) => leader,
             Err(_) => {
                 tracing::warn!(heir = %target, "the transfer of leadership timed out");

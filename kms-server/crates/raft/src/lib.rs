@@ -9,6 +9,7 @@
 //! * Whether a write fits on the disks: `disk_space.rs`
 //! * Opening the disk, and openraft's settings: `open.rs`
 //! * The values of those settings: `limits.rs`
+//! * Slower timers for tests: `timers.rs`
 //! * How the log is stored: `log/`
 //! * When changes are large enough for a snapshot: `compaction.rs`
 //! * How snapshots are stored: `snapshot/`
@@ -48,6 +49,7 @@ mod stop;
 mod store;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod types;
 mod vote_restriction;
 
@@ -79,6 +81,7 @@ pub use status::{MemberStatus, ReplicaRole, ReplicaStatus};
 pub(crate) use store::Store;
 #[cfg(test)]
 pub(crate) use store::wait_until_free;
+pub use timers::TimerFactor;
 use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 pub use types::{ApplyResult, Member, TypeConfig};
@@ -105,6 +108,7 @@ pub struct Replica {
 struct Inner {
     node_id: NodeId,
     member: Member,
+    timer_factor: TimerFactor,
     raft: RaftHandle,
     core: Arc<AppliedState>,
     peers: Arc<PeerChannels>,
@@ -146,7 +150,7 @@ impl Replica {
     ///
     /// When the directory is newer, damaged, or its log was shortened.
     pub async fn open(config: ReplicaConfig) -> Result<Self, OpenError> {
-        let settings = open::raft_config(config.snapshot_entries)?;
+        let settings = open::raft_config(&config)?;
         let OpenedStorage {
             log,
             core,
@@ -154,27 +158,26 @@ impl Replica {
             tail_dropped,
         } = read_disk(config.clone()).await?;
         let shared = Arc::downgrade(&log.shared());
-        let peers = PeerChannels::new(config.connector, config.hints);
+        let peers = PeerChannels::new(config.connector.clone(), config.hints.clone());
         let reserve = log.shared().reserve().clone();
         let network = Network::new(config.node_id, peers.clone(), core.clone(), reserve.clone());
         let machine = StateMachine::new(core.clone());
         let raft = RaftHandle::build(config.node_id, settings, network, log, machine)
             .await
             .map_err(|error| open::explain(&core, &error))?;
-        let candidacy = Candidacy::new(raft.clone(), config.sealed);
+        let candidacy = Candidacy::new(raft.clone(), config.sealed, config.timer_factor);
         let membership = Arc::new(Membership::new(
-            config.node_id,
-            config.member.addresses.clone(),
+            &config,
             raft.clone(),
             core.clone(),
             peers.clone(),
             candidacy.clone(),
-            config.promotion_delay,
         ));
         let (rounds, confirming) = ReadIndexQueue::new(LeaderConfirmation {
             own_id: config.node_id,
             raft: raft.clone(),
             peers: peers.clone(),
+            timer_factor: config.timer_factor,
         });
         let vote_restriction = VoteRestriction::new(tail_dropped, candidacy.clone());
         let torn = TornMarker::new(&config.dir);
@@ -197,6 +200,7 @@ impl Replica {
         let inner = Arc::new(Inner {
             node_id: config.node_id,
             member: config.member,
+            timer_factor: config.timer_factor,
             raft,
             core,
             peers,
@@ -218,6 +222,10 @@ impl Replica {
 
     pub fn node_id(&self) -> NodeId {
         self.inner.node_id
+    }
+
+    pub fn timer_factor(&self) -> TimerFactor {
+        self.inner.timer_factor
     }
 
     /// Reads the state as this node has applied it, perhaps stale. Keep `read` short: apply
@@ -259,10 +267,8 @@ impl Replica {
     pub async fn read_barrier(&self) -> Result<ReadBarrier, BarrierError> {
         let began = sys::clock::monotonic();
         let index = self.inner.rounds.read_index().await?;
-        match self
-            .wait_applied(index, limits::BARRIER_APPLY_TIMEOUT)
-            .await
-        {
+        let timeout = self.timer_factor().scale(limits::BARRIER_APPLY_TIMEOUT);
+        match self.wait_applied(index, timeout).await {
             Ok(()) => {
                 self.inner.recent.passed(began);
                 self.ensure_agreed_time().await;

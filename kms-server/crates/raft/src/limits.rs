@@ -1,4 +1,7 @@
 //! The limits of the replica. Those of the API are in its modules.
+//!
+//! Heartbeats, election timeouts and the waits that depend on them are multiplied by the node's
+//! [`crate::TimerFactor`], which is 1 outside tests.
 
 use std::time::Duration;
 

@@ -19,7 +19,7 @@ use super::leader_transfer::longest_logs;
 use super::limits::{ANNOUNCE_TIMEOUT, FOUNDING_TIME, MEMBERSHIP_INTERVAL, MEMBERSHIP_TIMEOUT};
 use super::removal::{answers, has_quorum_without, is_removed};
 use crate::network::{ChannelKind, PeerChannels, request_for};
-use crate::{AppliedState, Member, RaftHandle, TypeConfig};
+use crate::{AppliedState, Member, RaftHandle, ReplicaConfig, TimerFactor, TypeConfig};
 
 type Change = ChangeMembers<NodeId, Member>;
 type ChangeError = RaftError<TypeConfig, ClientWriteError<TypeConfig>>;
@@ -36,6 +36,7 @@ pub(super) struct Membership {
     own: std::sync::Mutex<Addresses>,
     /// For how long a learner keeps up before it votes.
     pub(super) promotion_delay: Duration,
+    timer_factor: TimerFactor,
     /// Since when each member keeps up, while this node leads.
     catch_up: std::sync::Mutex<CatchUpTracker>,
     /// When this node began the cluster, if it did so since it started.
@@ -46,22 +47,21 @@ pub(super) struct Membership {
 
 impl Membership {
     pub(super) fn new(
-        own_id: NodeId,
-        own: Addresses,
+        config: &ReplicaConfig,
         raft: RaftHandle,
         core: Arc<AppliedState>,
         peers: Arc<PeerChannels>,
         candidacy: Candidacy,
-        promotion_delay: Duration,
     ) -> Self {
         Self {
-            own_id,
+            own_id: config.node_id,
             raft,
             core,
             peers,
             candidacy,
-            own: std::sync::Mutex::new(own),
-            promotion_delay,
+            own: std::sync::Mutex::new(config.member.addresses.clone()),
+            promotion_delay: config.promotion_delay,
+            timer_factor: config.timer_factor,
             catch_up: std::sync::Mutex::default(),
             founded: OnceLock::new(),
             changing: Mutex::new(()),
@@ -190,7 +190,7 @@ impl Membership {
             .map(|(node, _)| *node)
             .filter(|node| is_removed(&index, *node));
         removed.find(|node| {
-            let spared = has_quorum_without(metrics, self.own_id, *node);
+            let spared = has_quorum_without(metrics, self.own_id, *node, self.timer_factor);
             if let Err(error) = &spared {
                 tracing::warn!(%node, %error, "a removed member stays in Raft for now");
             }
@@ -260,7 +260,7 @@ impl Membership {
             .iter()
             .map(|(node, matched)| ReplicationProgress {
                 node: *node,
-                answers: answers(metrics, *node),
+                answers: answers(metrics, *node, self.timer_factor),
                 matched: matched.as_ref().map(|matched| matched.index),
             });
         let members: Vec<_> = members.collect();

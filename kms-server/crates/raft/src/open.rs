@@ -59,19 +59,22 @@ pub(super) fn open(config: &ReplicaConfig) -> Result<OpenedStorage, OpenError> {
 ///
 /// A follower campaigns after the lease (the maximum) and a random time between minimum and maximum
 /// without a heartbeat: 450 to 600 ms after the last one.
-pub(super) fn raft_config(snapshot_entries: u64) -> Result<Arc<Config>, OpenError> {
+pub(super) fn raft_config(replica: &ReplicaConfig) -> Result<Arc<Config>, OpenError> {
+    let factor = replica.timer_factor;
+    let snapshot_entries = replica.snapshot_entries;
+
     let config = Config {
         cluster_name: "ward".to_owned(),
-        heartbeat_interval: HEARTBEAT_INTERVAL_MS,
-        election_timeout_min: ELECTION_TIMEOUT_MIN_MS,
-        election_timeout_max: ELECTION_TIMEOUT_MAX_MS,
+        heartbeat_interval: factor.scale_ms(HEARTBEAT_INTERVAL_MS),
+        election_timeout_min: factor.scale_ms(ELECTION_TIMEOUT_MIN_MS),
+        election_timeout_max: factor.scale_ms(ELECTION_TIMEOUT_MAX_MS),
         max_payload_entries: LOG_READ_ENTRIES_MAX,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_entries),
         max_in_snapshot_log_to_keep: snapshot_entries / LOG_RETAINED_DIVISOR,
         enable_pre_vote: Some(true),
         // Its heartbeats would prevent the one follower that it still reaches from leading the
         // others.
-        quorum_loss_probe_interval: Some(QUORUM_LOSS_PROBE_MS),
+        quorum_loss_probe_interval: Some(factor.scale_ms(QUORUM_LOSS_PROBE_MS)),
         // A follower that dropped the end of its log receives it again; without this the leader
         // panics. The identity file, the floor and the vote restriction ensure that no node votes
         // with a lost log.

@@ -50,7 +50,8 @@ impl Replica {
 
     pub(super) async fn append(&self, proposal: Proposal) -> Result<Applied, ProposeError> {
         let writing = self.inner.raft.client_write(proposal);
-        match tokio::time::timeout(PROPOSE_TIMEOUT, writing).await {
+        let timeout = self.timer_factor().scale(PROPOSE_TIMEOUT);
+        match tokio::time::timeout(timeout, writing).await {
             Err(_) => Err(ProposeError::NoQuorum),
             Ok(Err(error)) => Err(explain(error)),
             Ok(Ok(response)) => answer(response),

@@ -23,7 +23,7 @@ use super::limits::{
     BARRIER_YIELDS,
 };
 use crate::network::{ChannelKind, PeerChannels, request_for};
-use crate::{RaftHandle, TypeConfig};
+use crate::{RaftHandle, TimerFactor, TypeConfig};
 
 /// Made by [`super::Replica::read_barrier`] alone; every linearizable read demands one.
 #[derive(Clone, Copy, Debug)]
@@ -128,13 +128,14 @@ pub(super) struct LeaderConfirmation {
     pub(super) own_id: NodeId,
     pub(super) raft: RaftHandle,
     pub(super) peers: std::sync::Arc<PeerChannels>,
+    pub(super) timer_factor: TimerFactor,
 }
 
 impl LeaderConfirmation {
     /// Tries until a leader is confirmed or the time is up: a request during an election is
     /// answered after it.
     async fn round(&self) -> Result<u64, BarrierError> {
-        let deadline = sys::clock::monotonic() + BARRIER_ROUND_TIMEOUT;
+        let deadline = sys::clock::monotonic() + self.timer_factor.scale(BARRIER_ROUND_TIMEOUT);
         loop {
             match self.attempt().await {
                 Err(BarrierError::NoLeader | BarrierError::NoQuorum)
@@ -156,7 +157,7 @@ impl LeaderConfirmation {
     /// This node leads: a round of heartbeats confirms it.
     async fn here(&self) -> Result<u64, BarrierError> {
         let option = LinearizerOption::from(ReadPolicy::ReadIndex)
-            .with_wait_timeout(BARRIER_ATTEMPT_TIMEOUT);
+            .with_wait_timeout(self.timer_factor.scale(BARRIER_ATTEMPT_TIMEOUT));
         match self.raft.get_read_linearizer(option).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
             Err(error) => Err(explain(&error)),
@@ -169,7 +170,7 @@ impl LeaderConfirmation {
         let call = client.read_index(request_for(leader, ReadIndexRequest {}));
         // Shorter than the round, so that there is time to ask the next leader if this one does not
         // answer.
-        let call = tokio::time::timeout(BARRIER_ATTEMPT_TIMEOUT, call);
+        let call = tokio::time::timeout(self.timer_factor.scale(BARRIER_ATTEMPT_TIMEOUT), call);
         tokio::select! {
             () = self.leader_is_not(leader) => Err(BarrierError::NoLeader),
             answered = call => match answered {

@@ -19,8 +19,8 @@ use super::error::RemovalError;
 use super::limits::{
     CONTACT_TIMEOUT, LAG_ENTRIES_MAX, MEMBERSHIP_TIMEOUT, REMOVAL_CHECK_DELAY, REMOVAL_TIMEOUT,
 };
-use crate::TypeConfig;
 use crate::network::{ChannelKind, request_for};
+use crate::{TimerFactor, TypeConfig};
 
 impl Replica {
     /// Waits for other removals: two at once could each count the other's node in their quorum.
@@ -62,13 +62,13 @@ impl Replica {
         }
         let left = self.read(|index| staying(&voters, node, |voter| is_removed(index, voter)));
         enough(&left, node, |voter| {
-            voter == self.inner.node_id || has_caught_up(&metrics, voter)
+            voter == self.inner.node_id || has_caught_up(&metrics, voter, self.timer_factor())
         })
     }
 
     /// Waits briefly for voters that have not answered yet: a new leader has no answers at first.
     pub async fn wait_removable(&self, node: NodeId) {
-        let deadline = sys::clock::monotonic() + REMOVAL_TIMEOUT;
+        let deadline = sys::clock::monotonic() + self.timer_factor().scale(REMOVAL_TIMEOUT);
         while matches!(self.check_removal(node), Err(RemovalError::Quorum { .. }))
             && sys::clock::monotonic() < deadline
         {
@@ -95,7 +95,8 @@ impl Replica {
                 }
             }
         };
-        match tokio::time::timeout(MEMBERSHIP_TIMEOUT, until_removed).await {
+        let timeout = self.timer_factor().scale(MEMBERSHIP_TIMEOUT);
+        match tokio::time::timeout(timeout, until_removed).await {
             Ok(true) => Ok(()),
             Ok(false) | Err(_) => Err(RemovalError::Unfinished { node }),
         }
@@ -104,7 +105,7 @@ impl Replica {
     /// Whether a member answers this leader.
     pub fn is_responding(&self, member: NodeId) -> bool {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
-        answers(&metrics, member)
+        answers(&metrics, member, self.timer_factor())
     }
 
     /// A member that does not answer now, and the voter that joined in its place; only the leader
@@ -118,7 +119,8 @@ impl Replica {
                 .nodes()
                 .filter_map(|new| Some((new.replaces?, new.node_id)));
             let mut dead = pairs.filter(|(former, new)| {
-                index.node(*former).is_some() && votes(*new) && !answers(&metrics, *former)
+                let answers = answers(&metrics, *former, self.timer_factor());
+                index.node(*former).is_some() && votes(*new) && !answers
             });
             dead.next()
         })
@@ -161,12 +163,13 @@ pub(super) fn has_quorum_without(
     metrics: &RaftMetrics<TypeConfig>,
     own: NodeId,
     node: NodeId,
+    factor: TimerFactor,
 ) -> Result<(), RemovalError> {
     let voters: Vec<_> = metrics.membership_config.membership().voter_ids().collect();
     if !voters.contains(&node) {
         return Ok(());
     }
-    let there = |voter| voter == own || has_caught_up(metrics, voter);
+    let there = |voter| voter == own || has_caught_up(metrics, voter, factor);
     enough(&staying(&voters, node, |_| false), node, there)
 }
 
@@ -199,19 +202,27 @@ fn enough(
     })
 }
 
-pub(super) fn has_caught_up(metrics: &RaftMetrics<TypeConfig>, voter: NodeId) -> bool {
+pub(super) fn has_caught_up(
+    metrics: &RaftMetrics<TypeConfig>,
+    voter: NodeId,
+    factor: TimerFactor,
+) -> bool {
     let last = metrics.last_log_index.unwrap_or_default();
     let matched = metrics.replication.as_ref().and_then(|map| map.get(&voter));
     let matched = matched.and_then(|matched| matched.as_ref());
     matched.is_some_and(|matched| matched.index + LAG_ENTRIES_MAX >= last)
-        && answers(metrics, voter)
+        && answers(metrics, voter, factor)
 }
 
-/// Whether a heartbeat of the last second was answered.
-pub(super) fn answers(metrics: &RaftMetrics<TypeConfig>, member: NodeId) -> bool {
+/// Whether one of the last ten heartbeats was answered.
+pub(super) fn answers(
+    metrics: &RaftMetrics<TypeConfig>,
+    member: NodeId,
+    factor: TimerFactor,
+) -> bool {
     let answered = metrics.heartbeat.as_ref().and_then(|map| map.get(&member));
     let answered = answered.and_then(|at| at.as_ref());
-    answered.is_some_and(|at| at.elapsed() <= CONTACT_TIMEOUT)
+    answered.is_some_and(|at| at.elapsed() <= factor.scale(CONTACT_TIMEOUT))
 }
 
 const POLL: Duration = Duration::from_millis(20);

@@ -23,7 +23,6 @@ use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::{backups, convert, documents, member_scope};
 use crate::containment::Leases;
-use crate::limits::PEER_STATUS_TIMEOUT;
 use crate::policy::Action;
 use crate::raft::MemberStatus;
 use crate::state::{Index, Role, SealKind};
@@ -308,7 +307,7 @@ async fn query(node: &NodeContext, known: &MemberStatus) -> MemberReport {
         }
     } else {
         let response = node.peers.status(known.node_id, &known.member);
-        match tokio::time::timeout(PEER_STATUS_TIMEOUT, response).await {
+        match tokio::time::timeout(node.peers.status_timeout, response).await {
             Ok(Ok(GetNodeStatusResponse {
                 status: Some(status),
                 leader_view,

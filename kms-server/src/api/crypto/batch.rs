@@ -25,7 +25,7 @@ use crate::api::context::Api;
 use crate::api::error::ApiError;
 use crate::api::request::{RequestContext, count_response};
 use crate::api::{convert, refusals};
-use crate::limits::{REQUEST_BYTES_MAX, REQUEST_DEADLINE, USES_PER_STREAM_MAX};
+use crate::limits::{REQUEST_BYTES_MAX, USES_PER_STREAM_MAX};
 use net::limiter::LimitReached;
 
 #[tonic::async_trait]
@@ -253,7 +253,7 @@ async fn serve_in_limits(call: &RequestContext, item: BatchItem) -> Result<Made,
         let message = "this node is sealed: it lacks the root key; ask another node";
         return Err(ApiError::new(Reason::Sealed, message));
     }
-    let pending = tokio::time::timeout(REQUEST_DEADLINE, serve(call, item));
+    let pending = tokio::time::timeout(call.node.request_deadline(), serve(call, item));
     let pending = pending.await.map_err(|_elapsed| {
         let message = "no answer in time; ask again";
         ApiError::new(Reason::Deadline, message)

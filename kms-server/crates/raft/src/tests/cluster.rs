@@ -321,6 +321,7 @@ pub(super) fn config(
         format_known: FORMAT_VERSION,
         snapshot_entries: SNAPSHOT_ENTRIES,
         promotion_delay: PROMOTION_DELAY,
+        timer_factor: crate::TimerFactor::ONE,
         mark_initialised: Arc::new(move || std::fs::write(&mark, b"yes")),
     }
 }
