@@ -371,9 +371,12 @@ async fn an_order_that_gives_back_is_a_release() {
 async fn a_leader_is_removed_by_two() {
     let mut operators = Operators::of(Cluster::of_three().await).await;
     let Operators { bob, admin, .. } = &operators;
-    let status = bob.cluster_status().await.unwrap();
-    let leads = |node: &&NodeStatus| node.role == NodeRole::Leader;
-    let leader = status.nodes.iter().find(leads).unwrap().id;
+    let leader = testkit::wait::until_async("a node leads", async || {
+        let status = bob.cluster_status().await.ok()?;
+        let leads = |node: &&NodeStatus| node.role == NodeRole::Leader;
+        Some(status.nodes.iter().find(leads)?.id)
+    })
+    .await;
     let refused = bob.remove_node(leader).await;
     assert_eq!(reason(refused), Some(Reason::ApprovalRequired));
     let still = bob.cluster_status().await.unwrap();

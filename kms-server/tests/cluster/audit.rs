@@ -133,7 +133,7 @@ async fn a_change_is_recorded_under_the_key_that_it_changed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_an_audit_log_keys_can_be_disabled_but_no_secret_is_returned() {
     let cluster = Cluster::of_one().await;
-    let operator = cluster.operator_at(1);
+    let operator = cluster.refused_operator_at(1);
     let context = EncryptionContext::new();
     operator.create_key("billing").await.unwrap();
     operator.create_key("other").await.unwrap();

@@ -16,7 +16,7 @@ use net::identity::{Identity, IdentityDir, NodeId, Role, certificates_pem};
 use net::tls::pem_file;
 
 use crate::approvals::approve_only;
-use crate::harness::{Cluster, RunningNode, TTL, eventually, seal};
+use crate::harness::{Cluster, TTL, eventually, seal};
 use crate::recovery::{NewHost, file_secret, reason, rotated, save, saved, schedule};
 
 /// Bob requests, and the first operator approves.
@@ -153,7 +153,7 @@ async fn clients_and_nodes_follow_a_rotation_and_who_was_off_is_named() {
         renew(client).await;
         assert!(!client.identity().ca().contains(&first));
     }
-    cluster.nodes[2] = RunningNode::start(cluster.nodes[2].file.clone()).await;
+    cluster.start_node(2).await;
     for node in 1..=3 {
         eventually(
             "each node has a certificate of the new authority",
@@ -262,7 +262,7 @@ fn node_identity(cluster: &Cluster) -> IdentityDir {
 async fn restart_with(cluster: &mut Cluster, former: &Identity) {
     cluster.nodes[0].stop().await;
     node_identity(cluster).store(former).unwrap();
-    cluster.nodes[0] = RunningNode::start(cluster.nodes[0].file.clone()).await;
+    cluster.start_node(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ use kms_server::backup::TargetSettings;
 use kms_server::node::stores::accept_target;
 
 use crate::applications::granted;
-use crate::harness::{Cluster, RunningNode, eventually};
+use crate::harness::{Cluster, eventually};
 use crate::recovery::*;
 
 /// On a stream, as the agent does it.
@@ -67,7 +67,7 @@ async fn no_node_rewraps_to_a_version_in_no_backup_whichever_leads() {
     let third = &mut cluster.nodes[2];
     third.stop().await;
     third.file.backup = None;
-    *third = RunningNode::start(third.file.clone()).await;
+    cluster.start_node(2).await;
     let at_third = cluster.operator_at(3);
     until_failure_is_named(&at_third, &blob).await;
 

@@ -176,7 +176,7 @@ async fn a_target_that_is_away_is_reported_and_a_deleted_backup_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_node_of_three_sends_what_it_has() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let blob = secret_under(&cluster.operator(), "key").await;
     let last = cluster.operator_at(3);
     assert_eq!(opens(&last, &blob).await, Ok(()));

@@ -347,7 +347,7 @@ async fn a_revocation_is_final_and_takes_the_identity_and_new_data_keys_and_leav
 #[ignore = "ci: slow"]
 async fn devices_can_be_contained_while_no_audit_record_can_be_written() {
     let cluster = Cluster::of_one().await;
-    let operator = cluster.operator_at(1);
+    let operator = cluster.refused_operator_at(1);
     let edge = cluster.enlist(Role::Gateway, "edge").await;
     enroll(&cluster, 0).await;
     let known = operator.list_devices().await.unwrap().remove(0);

@@ -8,7 +8,7 @@ use kms_client::model::{ContainLevel, NodeRole};
 use net::identity::Role;
 
 use crate::containment::{contain, enroll, pending};
-use crate::harness::{Cluster, RunningNode, eventually};
+use crate::harness::{Cluster, eventually};
 
 const LEASE: Duration = Duration::from_millis(400);
 
@@ -67,7 +67,7 @@ async fn a_new_leader_restarts_the_wait_and_a_settled_order_remains_settled() {
 
     contain(&operator, ContainLevel::Isolate).await;
     let former = end_of_wait(&operator).await;
-    restart(&mut cluster, first, lease).await;
+    restart(&mut cluster, first).await;
     until_partly_elapsed(former, lease).await;
     let second = stop_leader(&mut cluster).await;
     let later = end_of_wait(&operator).await - former;
@@ -108,9 +108,8 @@ async fn stop_leader(cluster: &mut Cluster) -> usize {
 }
 
 /// Starts a node again, and waits until it votes and has caught up.
-async fn restart(cluster: &mut Cluster, at: usize, lease: Duration) {
-    let file = cluster.nodes[at].file.clone();
-    cluster.nodes[at] = RunningNode::start_leasing(file, Some(lease)).await;
+async fn restart(cluster: &mut Cluster, at: usize) {
+    cluster.start_node(at).await;
     let client = cluster.operator();
     eventually("the node follows again", || async {
         let Ok(status) = client.cluster_status().await else {
@@ -128,7 +127,7 @@ async fn restart(cluster: &mut Cluster, at: usize, lease: Duration) {
 // Mutation: a lease without a read barrier.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_is_cut_off_grants_no_lease() {
-    let mut cluster = Cluster::three_leasing(None).await;
+    let mut cluster = Cluster::electing_three().await;
     let edge = cluster.enlist(Role::Gateway, "edge").await;
     edge.renew_lease().await.unwrap();
     let folder = cluster.dir.path().join("gateway-edge");
@@ -159,9 +158,8 @@ async fn an_order_survives_a_restart_and_waits_again() {
     contain(&operator, ContainLevel::Isolate).await;
     let former = end_of_wait(&operator).await;
     until_partly_elapsed(former, lease).await;
-    let file = cluster.nodes[0].file.clone();
     cluster.nodes[0].stop().await;
-    cluster.nodes[0] = RunningNode::start_leasing(file, Some(lease)).await;
+    cluster.start_node(0).await;
     let report = operator.describe_containment("mon-1", Duration::ZERO);
     let report = report.await.unwrap();
     assert_eq!(report.device.containment.level, ContainLevel::Isolate);

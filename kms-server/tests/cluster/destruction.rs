@@ -9,7 +9,7 @@ use kms_client::model::{Destruction, DestructionStage};
 use kms_server::ca::Statement;
 use net::identity::{NodeId, Role};
 
-use crate::harness::{Cluster, RunningNode, eventually};
+use crate::harness::{Cluster, eventually};
 use crate::recovery::*;
 
 const MONTH: Duration = Duration::from_hours(30 * 24);
@@ -81,7 +81,7 @@ async fn a_destruction_is_irrecoverable_only_after_every_node_and_every_backup()
         Some(Reason::KeyDisabled)
     );
 
-    cluster.nodes[2] = RunningNode::start(cluster.nodes[2].file.clone()).await;
+    cluster.start_node(2).await;
     let purged = reach(&client, "doomed", |status| {
         status.stage == DestructionStage::LogPurged
     })

@@ -85,7 +85,7 @@ async fn the_last_record_names_the_version_of_the_answer_during_rotations() {
 /// moment ago. On a slow machine that moment is too long for an early record: then it is repeated.
 async fn without_quorum(test: impl AsyncFn(&Cluster, &Client)) {
     for _ in 0..10 {
-        let mut cluster = Cluster::of_three().await;
+        let mut cluster = Cluster::electing_three().await;
         cluster.operator().create_key("billing").await.unwrap();
         let first = cluster.operator_at(1);
         cluster.nodes[2].stop().await;

@@ -7,7 +7,7 @@ use common::reason::Reason;
 use envelope::token::JoinToken;
 use kms_client::Client;
 use kms_client::model::{NodeRole, NodeStatus};
-use kms_server::config::{ConfigFile, FileSealSection, ListenSection, SealSection};
+use kms_server::config::{ConfigFile, FileSealSection, ListenSection, SealSection, TimerFactor};
 use kms_server::{Config, InitOptions, NodeError, Operator};
 use net::identity::{Endpoint, IdentityDir, NodeId, Role};
 use net::join::{Joined, NodeAddresses};
@@ -23,12 +23,19 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The lifetime of the tests' join tokens.
 pub(crate) const TTL: Duration = Duration::from_secs(60);
 
+/// How long a client repeats a call whose refusal may pass, where a test expects that refusal.
+pub(crate) const REFUSAL_DEADLINE: Duration = Duration::from_secs(3);
+
+/// The timers of all clusters but those of [`Cluster::electing_three`].
+pub(crate) const SLOW_TIMERS: TimerFactor = TimerFactor::new(testkit::timers::FACTOR);
+
 /// A cluster and its first operator.
 pub(crate) struct Cluster {
     pub(crate) dir: TempDir,
     pub(crate) nodes: Vec<RunningNode>,
     /// How long gateways' leases run; none for the product's own time.
     lease: Option<Duration>,
+    timer_factor: TimerFactor,
     /// What it was begun with, as the first node kept it until its first start.
     pub(crate) genesis: Vec<u8>,
 }
@@ -48,6 +55,10 @@ impl Cluster {
 
     /// A new cluster of one node, whose leases run for `lease`.
     pub(crate) async fn leasing(lease: Option<Duration>) -> Self {
+        Self::begin(lease, SLOW_TIMERS).await
+    }
+
+    async fn begin(lease: Option<Duration>, timer_factor: TimerFactor) -> Self {
         init_logging();
         // Both ends of each connection are in this process.
         sys::harden::raise_open_files().unwrap();
@@ -68,12 +79,14 @@ impl Cluster {
         let certificate = CertificateDer::from(made.operator_certificate_der);
         operator.store_certificate(&certificate, &ca).unwrap();
         let genesis = std::fs::read(file.data_dir.join("genesis.bin")).unwrap();
-        let cluster = Self {
+        let mut cluster = Self {
             dir,
             genesis,
-            nodes: vec![RunningNode::start_leasing(file, lease).await],
+            nodes: Vec::new(),
             lease,
+            timer_factor,
         };
+        cluster.nodes.push(cluster.start_from(file).await);
         cluster.store_endpoints();
         cluster
     }
@@ -84,11 +97,18 @@ impl Cluster {
 
     /// The operator's client that talks to node `n` alone.
     pub(crate) fn operator_at(&self, n: u64) -> Client {
-        let dir = self.dir.path().join("operator");
-        let builder = Client::builder()
-            .dir(dir)
-            .only_node(n)
-            .deadline(Duration::from_secs(3));
+        self.client_at("operator", n, self.timer_factor.scale(REFUSAL_DEADLINE))
+    }
+
+    /// As [`Self::operator_at`], for a test that expects a refusal which the client repeats.
+    pub(crate) fn refused_operator_at(&self, n: u64) -> Client {
+        self.client_at("operator", n, REFUSAL_DEADLINE)
+    }
+
+    /// The client of `folder` that talks to node `n` alone. One attempt may take all of `deadline`.
+    pub(crate) fn client_at(&self, folder: &str, n: u64, deadline: Duration) -> Client {
+        let dir = self.dir.path().join(folder);
+        let builder = Client::builder().dir(dir).only_node(n).deadline(deadline);
         builder.open().unwrap()
     }
 
@@ -99,10 +119,20 @@ impl Cluster {
 
     /// A new cluster of three voters, whose leases run for `lease`.
     pub(crate) async fn three_leasing(lease: Option<Duration>) -> Self {
-        let mut cluster = Self::leasing(lease).await;
-        cluster.add_node().await;
-        cluster.add_node().await;
-        let client = cluster.operator();
+        Self::leasing(lease).await.grow_to_three().await
+    }
+
+    /// A new cluster of three voters with the product's timers, for a test that waits for an
+    /// election or for the loss of the quorum. On a busy machine its leader may change at any time.
+    pub(crate) async fn electing_three() -> Self {
+        let cluster = Self::begin(None, TimerFactor::ONE).await;
+        cluster.grow_to_three().await
+    }
+
+    async fn grow_to_three(mut self) -> Self {
+        self.add_node().await;
+        self.add_node().await;
+        let client = self.operator();
         eventually("all three vote and are unsealed", || async {
             let Ok(status) = client.cluster_status().await else {
                 return false;
@@ -113,7 +143,20 @@ impl Cluster {
             status.nodes.len() == 3 && status.nodes.iter().all(votes)
         })
         .await;
-        cluster
+        self
+    }
+
+    /// Starts the stopped node at this position again, with the settings that its `file` has now.
+    pub(crate) async fn start_node(&mut self, at: usize) {
+        self.nodes[at] = self.start_from(self.nodes[at].file.clone()).await;
+    }
+
+    async fn start_from(&self, file: ConfigFile) -> RunningNode {
+        RunningNode::start_with(file, |config| {
+            config.lease = self.lease.unwrap_or(config.lease);
+            config.timer_factor = self.timer_factor;
+        })
+        .await
     }
 
     /// Lets one more node join, and starts it.
@@ -132,7 +175,7 @@ impl Cluster {
         };
         let joined = kms_server::join(config, exchange).await.unwrap();
         assert_eq!(joined.node_id, n);
-        let node = RunningNode::start_leasing(file, self.lease).await;
+        let node = self.start_from(file).await;
         self.nodes.push(node);
         self.store_endpoints();
     }
@@ -213,14 +256,10 @@ impl Cluster {
 }
 
 impl RunningNode {
-    /// Starts the node of `file` and waits until it is ready, or sealed.
+    /// Starts the node of `file` and waits until it is ready, or sealed. It has the product's
+    /// timers: to a node of a cluster, [`Cluster::start_node`] gives those of the others.
     pub(crate) async fn start(file: ConfigFile) -> Self {
-        Self::start_leasing(file, None).await
-    }
-
-    /// As [`Self::start`]; the node's leases run for `lease`.
-    pub(crate) async fn start_leasing(file: ConfigFile, lease: Option<Duration>) -> Self {
-        Self::start_with(file, |config| config.lease = lease.unwrap_or(config.lease)).await
+        Self::start_with(file, |_| {}).await
     }
 
     /// As [`Self::start`], with settings that no file can have.

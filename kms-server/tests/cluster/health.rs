@@ -86,7 +86,7 @@ async fn a_sealed_node_serves_its_status_and_says_that_the_rest_is_not_served() 
 // Mutation: a node that only checks who led last reports SERVING while it is cut off.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_leader_alone_serves_changes_and_without_a_quorum_nobody_serves() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let leader = cluster.operator().cluster_status().await.unwrap().leader;
     let leader = usize::try_from(leader.unwrap().0).unwrap();
     for n in 1..=3 {

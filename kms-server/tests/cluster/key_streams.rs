@@ -7,7 +7,7 @@ use kms_client::model::{BatchResult, DataKeyKind};
 use kms_client::{Batch, Client, KeyStream};
 use net::identity::Role;
 
-use crate::harness::{Cluster, RunningNode};
+use crate::harness::Cluster;
 
 fn reason<T>(answer: &Result<T, Error>) -> Option<Reason> {
     answer.as_ref().err().map(Error::reason)
@@ -132,8 +132,7 @@ async fn a_stream_whose_node_stops_continues_at_another() {
         assert!(opened(&stream, &[&sealed]).await[0].is_ok());
         done.send(true).unwrap();
         load_task.await.unwrap();
-        let file = cluster.nodes[node].file.clone();
-        cluster.nodes[node] = RunningNode::start(file).await;
+        cluster.start_node(node).await;
     }
     cluster.stop().await;
 }

@@ -106,7 +106,7 @@ async fn a_node_without_its_seal_only_reports_its_status_until_the_seal_is_back(
     std::fs::rename(&secret, &away).unwrap();
     cluster.nodes[0] = RunningNode::start(file).await;
 
-    let client = cluster.operator_at(1);
+    let client = cluster.refused_operator_at(1);
     eventually("the status tells that it is sealed", || async {
         client
             .cluster_status()

@@ -110,9 +110,9 @@ pub(crate) async fn restart(cluster: &mut Cluster, change: impl Fn(&mut ConfigFi
     for node in &mut cluster.nodes {
         node.stop().await;
     }
-    for node in &mut cluster.nodes {
-        change(&mut node.file);
-        *node = RunningNode::start(node.file.clone()).await;
+    for at in 0..cluster.nodes.len() {
+        change(&mut cluster.nodes[at].file);
+        cluster.start_node(at).await;
     }
 }
 
@@ -125,7 +125,14 @@ pub(crate) async fn schedule(cluster: &mut Cluster) -> PathBuf {
         increment_seconds: Some(1),
         ..BackupSection::default()
     };
-    restart(cluster, |file| file.backup = Some(section.clone())).await;
+
+    // One after the other, so that leadership is transferred and nobody waits for an election.
+    for at in 0..cluster.nodes.len() {
+        cluster.nodes[at].stop().await;
+        cluster.nodes[at].file.backup = Some(section.clone());
+        cluster.start_node(at).await;
+    }
+
     saved(&cluster.operator()).await;
     folder
 }

@@ -13,7 +13,7 @@ use routes::RouteProgress;
 use crate::approvals::approve_only;
 use crate::audit::records;
 use crate::containment::contain;
-use crate::harness::Cluster;
+use crate::harness::{Cluster, SLOW_TIMERS, TIMEOUT};
 use crate::recovery::{NewHost, file_secret, reason, save};
 use crate::roles::person;
 
@@ -451,7 +451,11 @@ async fn a_device_moves_only_together_with_its_routes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_list_of_several_pages_has_each_route_once() {
     let site = Site::new().await;
-    // In small changes, since a slow machine checks a large one for longer than a node permits.
+    // Other clients give up an attempt after three seconds, in which a busy machine does not end.
+    let deadline = SLOW_TIMERS.scale(TIMEOUT);
+    let admin = site.cluster.client_at("operator", 1, deadline);
+    let core = site.cluster.client_at("gateway-core-1", 1, deadline);
+
     for first in (0..750).step_by(50) {
         let large = (first..first + 50).map(|number| {
             let mut route = route(&format!("pump-{number}"), 10_000 + number);
@@ -460,12 +464,12 @@ async fn a_list_of_several_pages_has_each_route_once() {
                 .insert("hl7".into(), vec!["ORU^R01".into(); 390]);
             route
         });
-        site.admin.change_routes(&put(large)).await.unwrap();
+        admin.change_routes(&put(large)).await.unwrap();
     }
-    let list = site.admin.list_routes(None).await.unwrap();
+    let list = admin.list_routes(None).await.unwrap();
     let listed: Vec<_> = list.routes.into_iter().map(|(it, _)| it.device).collect();
     assert_eq!((listed.len(), list.services.len()), (751, 1));
-    assert_eq!(listed, devices_at(&site.core).await);
+    assert_eq!(listed, devices_at(&core).await);
     site.cluster.stop().await;
 }
 

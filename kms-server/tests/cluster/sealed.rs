@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use common::reason::Reason;
 use kms_client::model::NodeStatus;
 
-use crate::harness::{Cluster, RunningNode, eventually, seal};
+use crate::harness::{Cluster, eventually, seal};
 
 /// Starts node `n` again as if its seal's secret were lost; answers where it is looked for.
 async fn restart_sealed(cluster: &mut Cluster, n: usize) -> PathBuf {
-    let mut file = cluster.nodes[n - 1].file.clone();
+    let file = &mut cluster.nodes[n - 1].file;
     let path = file.data_dir.join("seal-away");
     file.seal.file.as_mut().unwrap().path = path.clone();
-    cluster.nodes[n - 1] = RunningNode::start(file).await;
+    cluster.start_node(n - 1).await;
     path
 }
 
@@ -35,7 +35,7 @@ async fn a_node_without_its_seal_votes_and_reports_its_status_until_the_seal_is_
         is_sealed(&cluster, 3).await == Some(true)
     })
     .await;
-    let at_sealed = cluster.operator_at(3);
+    let at_sealed = cluster.refused_operator_at(3);
     let refused = at_sealed.list_keys("").await.err().unwrap();
     assert_eq!(refused.reason(), Reason::Sealed);
     assert!(
@@ -70,15 +70,14 @@ async fn a_node_without_its_seal_votes_and_reports_its_status_until_the_seal_is_
 // one that does not transfer leadership leaves it sealed.
 #[tokio::test(flavor = "multi_thread")]
 async fn when_only_sealed_nodes_hold_the_newest_log_one_leads_and_hands_over() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     cluster.nodes[2].stop().await;
     cluster.operator().create_key("newest").await.unwrap();
     cluster.nodes[0].stop().await;
     cluster.nodes[1].stop().await;
     restart_sealed(&mut cluster, 1).await;
     restart_sealed(&mut cluster, 2).await;
-    let file = cluster.nodes[2].file.clone();
-    cluster.nodes[2] = RunningNode::start(file).await;
+    cluster.start_node(2).await;
 
     let at_third = cluster.operator_at(3);
     eventually(

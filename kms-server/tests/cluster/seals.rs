@@ -64,7 +64,7 @@ async fn a_share_set_counts_only_after_every_share_was_typed_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rotation_rewraps_every_record_while_writes_continue_and_waits_for_an_absent_node() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let client = cluster.operator();
     let mut blobs = vec![secret_under(&client, "before").await];
     let device = NewDevice {
@@ -90,7 +90,7 @@ async fn a_rotation_rewraps_every_record_while_writes_continue_and_waits_for_an_
         }
     }
     assert_eq!(erase_keys(&cluster.nodes[2]), ["2.key"]);
-    cluster.nodes[2] = RunningNode::start(cluster.nodes[2].file.clone()).await;
+    cluster.start_node(2).await;
     let ring = rotated(&client).await;
     assert_eq!((ring.root_version, ring.term), (2, 3));
     assert!(ring.rewrapped >= 5, "{ring:?}");
@@ -115,7 +115,7 @@ async fn a_rotation_rewraps_every_record_while_writes_continue_and_waits_for_an_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_entered_at_different_nodes_unseal_all_and_a_replaced_set_does_not() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let client = cluster.operator();
     let blob = secret_under(&client, "key").await;
     let former = add_shares(&client, false).await;
@@ -161,7 +161,7 @@ async fn shares_entered_at_different_nodes_unseal_all_and_a_replaced_set_does_no
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_seal_is_replaced_only_when_every_node_has_the_new_file() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let shared = seal(cluster.dir.path());
     let own = |file: &kms_server::config::ConfigFile| file.data_dir.join("root");
     restart(&mut cluster, |file| {
@@ -202,7 +202,7 @@ async fn a_file_seal_is_replaced_only_when_every_node_has_the_new_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_or_damaged_erase_key_is_fetched_from_a_member() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let blob = secret_under(&cluster.operator(), "key").await;
     let path = |n: usize| cluster.nodes[n].file.data_dir.join("erase-keys/2.key");
     let paths = [path(1), path(2)];
@@ -222,7 +222,7 @@ async fn a_lost_or_damaged_erase_key_is_fetched_from_a_member() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_node_uses_a_key_after_sealing_by_hand_until_it_is_undone() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let client = cluster.operator();
     let blob = secret_under(&client, "key").await;
     let app = cluster.enlist(Role::App, "lab").await;

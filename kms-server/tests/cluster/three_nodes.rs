@@ -43,7 +43,7 @@ async fn a_key_disabled_through_one_node_is_refused_by_every_other_at_once() {
 // revoked elsewhere can still read keys and devices.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_a_quorum_only_reports_the_cluster_s_status() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     cluster.operator().create_key("billing").await.unwrap();
     let last = cluster.operator_at(3);
     last.list_keys("").await.unwrap();
@@ -116,7 +116,6 @@ async fn the_leader_may_stop_and_everything_acknowledged_stays() {
     client.create_key("before").await.unwrap();
     let leader = client.cluster_status().await.unwrap().leader.unwrap().0;
     let at = usize::try_from(leader).unwrap() - 1;
-    let file = cluster.nodes[at].file.clone();
     cluster.nodes[at].stop().await;
 
     client.create_key("after").await.unwrap();
@@ -129,7 +128,7 @@ async fn the_leader_may_stop_and_everything_acknowledged_stays() {
         .unwrap();
     assert_eq!(stopped_node.role, NodeRole::Unreachable);
 
-    cluster.nodes[at] = RunningNode::start(file).await;
+    cluster.start_node(at).await;
     let back = cluster.operator_at(leader);
     eventually("the node that was away knows both keys", || async {
         back.list_keys("").await.is_ok_and(|keys| keys.len() == 2)
@@ -140,7 +139,7 @@ async fn the_leader_may_stop_and_everything_acknowledged_stays() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_nodes_stop_and_start_again_and_serve() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let client = cluster.operator();
     client.create_key("billing").await.unwrap();
     let files: Vec<_> = cluster.nodes.iter().map(|node| node.file.clone()).collect();
@@ -172,7 +171,7 @@ async fn a_leader_whose_audit_log_cannot_be_written_transfers_leadership() {
     std::fs::rename(&audit, audit.with_extension("away")).unwrap();
     std::fs::write(&audit, b"in the way").unwrap();
     for _ in 0..2 {
-        let at_leader = cluster.operator_at(unfit.0);
+        let at_leader = cluster.refused_operator_at(unfit.0);
         let refused = at_leader.encrypt("billing", b"canary", &context).await;
         assert_eq!(refused.err().unwrap().reason(), Reason::AuditUnavailable);
     }
@@ -186,7 +185,7 @@ async fn a_leader_whose_audit_log_cannot_be_written_transfers_leadership() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_without_a_quorum_ends_its_watches_and_opens_none() {
-    let mut cluster = Cluster::of_three().await;
+    let mut cluster = Cluster::electing_three().await;
     let api = cluster.nodes[2].file.listen.api.clone();
     let channel = channel(&api, as_operator(&cluster)).await;
     let mut client = WatchServiceClient::new(channel);

@@ -16,7 +16,7 @@ use ward_proto::admin::v1::{ContainDeviceRequest, TransferLeadershipRequest};
 use ward_proto::v1::ContainLevel;
 
 use crate::containment::enroll;
-use crate::harness::{Cluster, RunningNode, eventually};
+use crate::harness::{Cluster, eventually};
 use crate::unauthenticated::{as_operator, channel, reason};
 
 async fn leader(client: &Client) -> NodeId {
@@ -232,9 +232,9 @@ async fn who_cannot_lead_is_refused_and_the_leader_stays() {
     // One is sealed, the other away: the sealed one's vote keeps the quorum.
     let others: Vec<_> = (1..=3).map(NodeId).filter(|node| *node != leads).collect();
     cluster.nodes[at(others[0])].stop().await;
-    let mut file = cluster.nodes[at(others[0])].file.clone();
+    let file = &mut cluster.nodes[at(others[0])].file;
     file.seal.file.as_mut().unwrap().path = file.data_dir.join("seal-away");
-    cluster.nodes[at(others[0])] = RunningNode::start(file).await;
+    cluster.start_node(at(others[0])).await;
     let sealed = client.transfer_leadership(Some(others[0])).await;
     refused(sealed.unwrap_err(), "sealed");
     cluster.nodes[at(others[1])].stop().await;

@@ -8,12 +8,14 @@
 //! * Builds of other versions: `builds.rs`
 //! * Crashes: `crash_plan.rs`
 //! * Failing syncs: `syncs.rs`
+//! * Slower timers of nodes: `timers.rs`
 
 pub mod builds;
 mod crash_plan;
 pub mod random;
 mod skip;
 mod syncs;
+pub mod timers;
 pub mod wait;
 
 pub use crash_plan::CrashPlan;
