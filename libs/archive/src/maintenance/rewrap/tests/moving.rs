@@ -93,15 +93,20 @@ fn the_rate_of_a_job_is_kept() {
     let kms = kms(&rig);
     kms.script().jobs = vec![job(2, 2)];
     let mut work = work(rig.running().segments(), &kms);
+    let begun = sys::clock::monotonic();
     for _ in 0..3 {
         work.run_once();
     }
+    let worked = begun.elapsed();
+
     let script = kms.script();
     assert_eq!(script.moved, 3);
-    // Three data keys at two a second, less the moment that each request took.
+    // Three data keys at two a second. Pauses are only counted here, and the time that the requests
+    // took is taken off them.
+    let due = Duration::from_millis(1_500);
     let waited = script.paused;
-    assert!(waited > Duration::from_millis(1_200), "{waited:?}");
-    assert!(waited <= Duration::from_millis(1_500), "{waited:?}");
+    assert!(waited + worked >= due, "{waited:?} and {worked:?}");
+    assert!(waited <= due, "{waited:?}");
 }
 
 #[test]
