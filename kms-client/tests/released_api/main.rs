@@ -35,6 +35,7 @@ mod names;
 mod payloads;
 mod refusals;
 mod release_0_3;
+mod release_0_4;
 mod routes;
 #[cfg(feature = "s3")]
 mod s3;

@@ -1,0 +1,9 @@
+//! What release 0.4.0 added.
+
+mod access;
+mod archive;
+mod authorities;
+mod cluster;
+mod data_keys;
+mod envelope;
+mod secrets;
