@@ -2,10 +2,15 @@
 //! event, so that the source is searched for them.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 
-use cluster_harness::process::files;
+use cluster_harness::peers::raw_http::exchange_plaintext;
+use cluster_harness::process::{files, wait};
+use cluster_harness::stack::Stack;
 use net::page_server::with_released_names;
+
+use super::output::blocks;
 
 #[test]
 fn every_released_metric_is_still_written() {
@@ -14,6 +19,7 @@ fn every_released_metric_is_still_written() {
     for folder in [
         "libs/archive/src",
         "collector/src",
+        "libs/common/src",
         "libs/net/src",
         "gateway-proxy/src",
         "kms-server/src",
@@ -33,6 +39,35 @@ fn every_released_metric_is_still_written() {
     }
     // As on the pages, renamed ones have both names.
     crate::released::assert_has_lines("metrics.txt", &with_released_names(now));
+}
+
+/// Checks the labels that the source does not have beside their metric's name. In the released
+/// file, `> ` names the settings of a process, and each line below begins a line of its page.
+pub(super) fn assert_series(stack: &Stack, name: &str) {
+    for block in blocks(name) {
+        let address = ops_address(&stack.dir().join(&block.line));
+
+        for series in block.lines() {
+            wait::until(&format!("{series} of {}", block.line), || {
+                let page = exchange_plaintext(address, b"GET /metrics HTTP/1.0\r\n\r\n");
+                let page = String::from_utf8_lossy(&page);
+                page.contains(&format!("\n{series}")).then_some(())
+            });
+        }
+    }
+}
+
+/// A node has it in `[listen]`, the other processes in `[ops]`.
+fn ops_address(settings: &Path) -> SocketAddr {
+    let settings = fs::read_to_string(settings).expect("the settings of a process");
+    let settings: toml::Table = toml::from_str(&settings).expect("TOML");
+
+    let address = match settings.get("ops") {
+        Some(ops) => &ops["listen"],
+        None => &settings["listen"]["ops"],
+    };
+    let address = address.as_str().expect("a text");
+    address.parse().expect("an address")
 }
 
 /// A line for each metric in the source, and one for each of its labels.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 mod agent;
 mod contract;
+mod fourth;
 mod metrics;
 mod output;
 mod release;

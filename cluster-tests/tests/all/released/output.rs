@@ -95,11 +95,16 @@ pub(super) struct Block {
 }
 
 impl Block {
+    pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
+        self.fields.lines()
+    }
+
     /// The released fields that today's answer lacks.
     pub(super) fn missing_from(&self, answer: &[Value]) -> Vec<&str> {
         let shown = shapes(answer);
-        let fields = self.fields.lines();
-        fields.filter(|field| !shown.contains(*field)).collect()
+        self.lines()
+            .filter(|field| !shown.contains(*field))
+            .collect()
     }
 }
 

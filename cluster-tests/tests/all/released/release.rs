@@ -17,16 +17,30 @@ use super::output::{assert_shown, assert_stored};
 use super::site::{copy, succeeded};
 use super::{WARD, file};
 
-/// A release, by the commit that names its folder.
-pub(super) struct Release(&'static str);
+pub(super) struct Release {
+    /// The name of its folder.
+    commit: &'static str,
+    /// The format of the segments that its new clusters write.
+    archive_format: u32,
+}
 
-pub(super) const SECOND: Release = Release("741cdddd");
-pub(super) const THIRD: Release = Release("a86ed214");
+pub(super) const SECOND: Release = Release {
+    commit: "741cdddd",
+    archive_format: 1,
+};
+pub(super) const THIRD: Release = Release {
+    commit: "a86ed214",
+    archive_format: 1,
+};
+pub(super) const FOURTH: Release = Release {
+    commit: "66aa8d31",
+    archive_format: 2,
+};
 
 impl Release {
     /// The name of one of its files among those of all releases.
     pub(super) fn name(&self, name: &str) -> String {
-        format!("{}/{name}", self.0)
+        format!("{}/{name}", self.commit)
     }
 
     pub(super) fn file(&self, name: &str) -> PathBuf {
@@ -96,7 +110,10 @@ impl Release {
             assert_eq!(tool.json(&["key", "describe", key])["state"], "enabled");
         }
         let format = tool.json(&["cluster", "archive-format"]);
-        assert_eq!(format["archive_format"], 1, "a restore does not switch");
+        assert_eq!(
+            format["archive_format"], self.archive_format,
+            "a restore does not switch"
+        );
 
         let mut decrypt = tool.command();
         decrypt.args(["decrypt", "--context", "purpose=test"]);

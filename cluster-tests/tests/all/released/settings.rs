@@ -15,6 +15,8 @@ fn settings_of_gateways_are_understood() {
         "a86ed214/settings/edge.toml",
         "a86ed214/settings/box.toml",
         "a86ed214/settings/core.toml",
+        "66aa8d31/settings/edge.toml",
+        "66aa8d31/settings/core.toml",
     ] {
         if let Err(problems) = LoadedConfig::load(&file(name)) {
             panic!("{name}: {problems}");
@@ -29,6 +31,7 @@ fn settings_of_nodes_are_understood() {
         "741cdddd/settings/node.toml",
         "741cdddd/settings/node-s3.toml",
         "a86ed214/settings/node.toml",
+        "66aa8d31/settings/node.toml",
     ] {
         let settings = ConfigFile::load(&file(name)).expect("it is understood");
         let problems = Config::problems(&settings);
