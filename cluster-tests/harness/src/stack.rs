@@ -29,6 +29,8 @@ pub struct Plan {
     pub log: Option<String>,
     /// The longest time for a start.
     pub start_timeout: Duration,
+    /// Whether several nodes have the slower timers of `testkit::timers`.
+    pub slow_timers: bool,
 }
 
 impl Plan {
@@ -44,6 +46,7 @@ impl Plan {
             collector: true,
             log: None,
             start_timeout: wait::DEADLINE,
+            slow_timers: true,
         }
     }
 
@@ -51,6 +54,13 @@ impl Plan {
     #[must_use]
     pub fn nodes(mut self, nodes: usize) -> Self {
         self.nodes = nodes;
+        self
+    }
+
+    /// Gives the nodes the product's timers, for a scenario that restarts or measures them.
+    #[must_use]
+    pub fn with_elections(mut self) -> Self {
+        self.slow_timers = false;
         self
     }
 
@@ -119,6 +129,9 @@ impl Plan {
         }
         if let Some(filter) = &self.log {
             command.env("WARD_LOG", filter);
+        }
+        if self.slow_timers && self.nodes > 1 {
+            command.envs([testkit::timers::variable()]);
         }
         command
             .stdin(Stdio::null())

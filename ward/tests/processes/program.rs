@@ -55,6 +55,7 @@ fn the_program_knows_neither_the_seed_of_tests_nor_their_crash_plans() {
     for variable in [
         testkit::random::VARIABLE,
         testkit::CrashPlan::VARIABLE,
+        testkit::timers::VARIABLE,
         "FAILPOINTS",
     ] {
         assert!(!has(variable), "the program has {variable}");

@@ -58,6 +58,8 @@ pub struct FaultSupport {
     pub clocks: bool,
     /// A snapshot is written after so many entries, in place of the default.
     pub snapshot_entries: Option<u64>,
+    /// The nodes have the slower timers of `testkit::timers`: for tests in which none fails.
+    pub slow_timers: bool,
 }
 
 #[derive(Clone, Copy)]

@@ -49,14 +49,17 @@ impl Cluster {
             Some((_, boot)) => boot.command(&self.tool.program, &arguments),
             None => (self.tool.program.clone(), arguments.into()),
         };
-        let clock_environment = clock.as_ref().map(Clock::environment);
+        let mut environment = clock.as_ref().map(Clock::environment).unwrap_or_default();
+        if self.fault_support.slow_timers {
+            environment.push(testkit::timers::variable());
+        }
         self.nodes.push(Node {
             running: None,
             service: Service {
                 name,
                 program,
                 arguments,
-                environment: clock_environment.unwrap_or_default(),
+                environment,
                 folder: self.root.clone(),
             },
             home,

@@ -44,7 +44,7 @@ pub struct Report {
 /// When the stack does not recover.
 pub fn run(ward: &Path, dir: &Path, rounds: usize) -> Report {
     let server = AckServer::start();
-    let mut plan = Plan::new(ward, dir.join("data"));
+    let mut plan = Plan::new(ward, dir.join("data")).with_elections();
     let device = plan.route("mon-1", "hl7", server.address);
     let stack = plan.start();
     let load = Load::start(stack.dir(), device);

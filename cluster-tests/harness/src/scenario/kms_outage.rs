@@ -35,7 +35,7 @@ pub struct Plan {
 pub fn run(ward: &Path, dir: &Path, plan: &Plan, report: impl Fn(String)) {
     let runtime = Runtime::new().expect("a runtime");
     let server = Echo::start(runtime.handle());
-    let mut site = Site::start(runtime.handle(), ward, dir);
+    let mut site = Site::with_elections(runtime.handle(), ward, dir);
     let edges = site.many_devices(runtime.handle(), plan.devices, server.address, true);
 
     send_round(&site, &edges, plan.devices, plan.round);

@@ -61,34 +61,57 @@ pub struct DevicePort {
 }
 
 impl Site {
-    /// Makes a cluster of three nodes below `root` and waits until all of them vote.
+    /// Makes a cluster of three nodes with slow timers below `root`, and waits until all vote.
     ///
     /// # Panics
     /// When it does not start.
     pub fn start(runtime: &Handle, ward: &Path, root: &Path) -> Self {
-        Self::start_with(runtime, ward, root, false).expect("relays need nothing")
+        let support = FaultSupport {
+            slow_timers: true,
+            ..FaultSupport::default()
+        };
+        Self::start_with(runtime, ward, root, support).expect("relays need nothing")
     }
 
-    /// The same, with its own wall clocks. `None` where there are none; the skip is reported.
+    /// The same with the product's timers, for a scenario in which nodes fail or are overloaded.
+    ///
+    /// # Panics
+    /// When it does not start.
+    pub fn with_elections(runtime: &Handle, ward: &Path, root: &Path) -> Self {
+        let support = FaultSupport::default();
+        Self::start_with(runtime, ward, root, support).expect("relays need nothing")
+    }
+
+    /// As [`Self::start`], with its own wall clocks. `None` where there are none; the skip is
+    /// reported.
     ///
     /// # Panics
     /// When it does not start.
     pub fn with_clocks(runtime: &Handle, ward: &Path, root: &Path) -> Option<Self> {
-        let mut site = Self::start_with(runtime, ward, root, true)?;
+        let support = FaultSupport {
+            clocks: true,
+            slow_timers: true,
+            ..FaultSupport::default()
+        };
+        let mut site = Self::start_with(runtime, ward, root, support)?;
         let clock = Clock::new(root, "gateways").expect("the nodes have theirs");
         site.clock = Some((clock, Duration::ZERO));
         Some(site)
     }
 
-    fn start_with(runtime: &Handle, ward: &Path, root: &Path, clocks: bool) -> Option<Self> {
+    fn start_with(
+        runtime: &Handle,
+        ward: &Path,
+        root: &Path,
+        support: FaultSupport,
+    ) -> Option<Self> {
         let plan = Plan {
             ward: ward.to_owned(),
             root: root.to_owned(),
             nodes: NODES,
             fault_support: FaultSupport {
                 relays: true,
-                clocks,
-                ..FaultSupport::default()
+                ..support
             },
         };
         Some(Self {

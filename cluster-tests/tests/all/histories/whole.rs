@@ -21,7 +21,7 @@ fn check(faults: &[ClusterFault]) -> Option<Report> {
     assert!(verdict.violations.is_empty(), "see {}", saved.display());
     let [done, refused, _] = report.calls;
     assert!(done > CALLS / 4 && refused > 0, "{report}");
-    // A busy machine makes fewer calls; a run with nothing to check must fail.
+    // The history continues until it has these; a run with nothing to check must fail.
     assert!(verdict.revocations > CALLS / 100, "{report}");
     assert!(verdict.enforced > CALLS / 400, "{report}");
     assert!(verdict.leases > 10, "{report}");

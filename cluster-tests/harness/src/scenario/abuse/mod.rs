@@ -98,7 +98,7 @@ impl Setup {
         let runtime = Runtime::new().expect("a runtime");
         let server = AckServer::start();
         let echo = Echo::start(runtime.handle());
-        let mut site = Site::start(runtime.handle(), ward, dir);
+        let mut site = Site::with_elections(runtime.handle(), ward, dir);
         // One for each attack, and for the quiet before and after.
         let newcomers = (0..Attack::ALL.len() + 2).map(|number| format!("new-{number}"));
         let newcomers: Vec<String> = newcomers.collect();

@@ -63,7 +63,7 @@ impl Setup {
         let server = AckServer::start();
         let relay_address = free_address();
         let relay = Relay::start_at(runtime.handle(), relay_address, server.address);
-        let site = Site::start(runtime.handle(), ward, &dir.join("site"));
+        let site = Site::with_elections(runtime.handle(), ward, &dir.join("site"));
         let mut setup = Self {
             site,
             disk,

@@ -32,6 +32,7 @@ use crate::cluster::{Cluster, FaultSupport, Plan};
 use crate::history::audit::Logs;
 use crate::history::check::{Evidence, Verdict, check};
 use crate::history::record::{self, Answer, Call, Recorder};
+use crate::history::{lease, revocation};
 use crate::process::tool::path_text;
 use crate::process::wait;
 pub use clock_jumps::Clocks;
@@ -43,7 +44,7 @@ pub struct Size {
     /// The seed of everything random.
     pub seed: u64,
     pub nodes: usize,
-    /// Calls at least.
+    /// Calls at least. A history continues until enough of them were answered.
     pub calls: usize,
     pub faults: Vec<ClusterFault>,
 }
@@ -64,10 +65,13 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
     let mut nemesis = Nemesis::new(size);
     let jumped = nemesis.jump_clocks(&runtime, &cluster);
     let mut recovers = true;
-    // A random fault may have no effect, such as a crash at a point that is not reached.
-    let needs_fault =
-        |nemesis: &Nemesis| nemesis.has_done_nothing() && begun.elapsed() < 3 * wait::DEADLINE;
-    while recovers && (recorder.count() < size.calls || needs_fault(&nemesis)) {
+    // A random fault may have no effect, such as a crash at a point that is not reached. And on a
+    // busy machine more calls time out, which leaves less to check.
+    let needs_more = |nemesis: &Nemesis| {
+        let is_enough = !nemesis.has_done_nothing() && has_enough(&recorder.calls(), size);
+        !is_enough && begun.elapsed() < EXTENSION_END
+    };
+    while recovers && (recorder.count() < size.calls || needs_more(&nemesis)) {
         nemesis.round(&mut cluster);
         // After each fault the cluster must serve again.
         recovers = wait_served(&mut nemesis, &mut cluster, &recorder);
@@ -105,6 +109,19 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
         verdict,
         time: begun.elapsed(),
     })
+}
+
+/// Whether there are enough answers for each checker.
+fn has_enough(calls: &[Call], size: &Size) -> bool {
+    let [done, refused, _] = counts(calls);
+    let revocations = revocation::check(calls);
+    let (leases, _) = lease::check(calls);
+
+    done > size.calls / 4
+        && refused > 0
+        && revocations.answered > size.calls / 100
+        && revocations.enforced > size.calls / 400
+        && leases > 10
 }
 
 /// Adds violations beside the answers: nodes that ended or panicked, a cluster that does not
@@ -154,6 +171,7 @@ fn plan(ward: &Path, root: &Path, size: &Size) -> Plan {
             failing_disks: false,
             clocks: needs(&ClusterFault::CLOCKS) || needs(&ClusterFault::CLOCK_JUMPS),
             snapshot_entries: Some(SNAPSHOT_ENTRIES),
+            slow_timers: false,
         },
     }
 }
@@ -276,6 +294,8 @@ fn counts(calls: &[Call]) -> [usize; 3] {
 const CLIENTS: usize = 8;
 /// How long a client waits for one call.
 const DEADLINE: Duration = Duration::from_secs(2);
+/// A history that still has too little to check ends after this.
+const EXTENSION_END: Duration = Duration::from_mins(5);
 /// So few that a history has several.
 const SNAPSHOT_ENTRIES: u64 = 60;
 const DISK_BYTES: u64 = 512 << 20;

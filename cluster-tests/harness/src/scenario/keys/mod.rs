@@ -65,7 +65,9 @@ pub struct Stage {
 /// When the stack does not start, or a key is not acknowledged.
 pub fn run(ward: &Path, dir: &Path, size: Size, progress: &mut dyn FnMut(&str)) -> Report {
     let Size { keys, timeout } = size;
-    let plan = Plan::new(ward, dir.join("data")).start_timeout(timeout);
+    let plan = Plan::new(ward, dir.join("data"))
+        .with_elections()
+        .start_timeout(timeout);
     let plan = plan.log(&format!("{FILTER},{SNAPSHOT_LOG}"));
     let stack = plan.start();
     let empty = resident(&stack);

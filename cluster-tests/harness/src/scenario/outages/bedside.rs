@@ -34,7 +34,7 @@ impl Bedside {
         let [listen, free, down, tunnel, reports] = free_addresses();
         let authority = Authority::new("hospital");
         write_files(dir, &authority);
-        let mut site = Site::start(runtime, ward, dir);
+        let mut site = Site::with_elections(runtime, ward, dir);
         let folder = path_text(dir);
         // As under `ward up`, routes of the cluster may use loopback.
         site.gateway_options = &["--one-machine"];

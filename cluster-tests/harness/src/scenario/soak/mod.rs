@@ -48,7 +48,7 @@ pub struct Report {
 /// When a process ends, or `out` cannot be written.
 pub fn run(ward: &Path, dir: &Path, workload: Workload, time: Duration, out: &Path) -> Report {
     let server = AckServer::start();
-    let mut plan = Plan::new(ward, dir.join("data"));
+    let mut plan = Plan::new(ward, dir.join("data")).with_elections();
     let ports = DEVICES.map(|device| plan.route(device, "hl7", server.address));
     let stack = plan.start();
     let traffic = Traffic::default();
