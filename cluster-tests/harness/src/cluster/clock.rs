@@ -46,7 +46,8 @@ impl Clock {
         [
             ("LD_PRELOAD", path(&self.library)),
             ("FAKETIME_TIMESTAMP_FILE", path(&self.file)),
-            ("FAKETIME_CACHE_DURATION", "1".into()),
+            // It counts further whole seconds: with 1, a process follows after up to two.
+            ("FAKETIME_CACHE_DURATION", "0".into()),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
             ("NO_FAKE_STAT", "1".into()),
         ]

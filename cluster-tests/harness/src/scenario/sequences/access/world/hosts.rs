@@ -1,6 +1,8 @@
 //! Starts and stops the processes, and runs the steps of hosts and time.
 
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
@@ -213,6 +215,7 @@ impl World {
         for _ in 0..2 {
             self.clock_offset += Duration::from_hours(13);
             self.clock.set(self.clock_offset, true);
+            self.wait_for_node_clock();
             self.wait_for_renewals(model);
         }
 
@@ -221,6 +224,22 @@ impl World {
                 self.use_key(key);
             }
         }
+    }
+
+    /// A running process sees a jump up to a second later than the provider and new processes do.
+    /// The node's certificate lasts too long to show it, but its pages have a date.
+    fn wait_for_node_clock(&self) {
+        let settings = self.read(NODE_SETTINGS);
+        let ops = settings
+            .lines()
+            .find_map(|line| line.strip_prefix("ops = "));
+        let ops = ops.expect("an address").trim_matches(['"', '\'']);
+
+        wait::until("the node has the new time", || {
+            let now_s = sys::clock::wall_ms() / 1000 + self.clock_offset.as_secs();
+            let has_followed = hour_of_pages(ops) == Some(now_s / 3600 % 24);
+            (has_followed || !self.has_node()).then_some(())
+        });
     }
 
     /// A renewed certificate also shows that its process has the new time.
@@ -241,6 +260,19 @@ impl World {
             folders.iter().all(has_renewed).then_some(())
         });
     }
+}
+
+/// The hour of the day, in UTC, in the header `Date` of a process's pages.
+fn hour_of_pages(address: &str) -> Option<u64> {
+    let mut stream = TcpStream::connect(address).ok()?;
+    let request = "GET /live HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n";
+    stream.write_all(request.as_bytes()).ok()?;
+    let page = io::read_to_string(stream).ok()?;
+
+    // As in "Mon, 04 Jan 2027 11:35:19 GMT".
+    let date = page.lines().find_map(|line| line.strip_prefix("date: "))?;
+    let (hour, _) = date.split(' ').nth(4)?.split_once(':')?;
+    hour.parse().ok()
 }
 
 /// A process that is slower renews an expired certificate, which must work too.
