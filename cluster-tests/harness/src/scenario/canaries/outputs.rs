@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::{Controls, ExpectedExit, Leak, Output, Report, Setup};
 use crate::network::capture::contains;
 use crate::peers::raw_http;
-use crate::process::files;
+use crate::process::{files, wait};
 use crate::scenario::canaries::log_copier::LogCopier;
 use crate::scenario::canaries::search::{Canaries, Kind, Search};
 
@@ -84,11 +84,13 @@ pub(super) fn running(field: &mut Setup, key: &str) {
         let health = name.starts_with("node").then_some("health");
         for path in ["metrics", "live", "ready"].into_iter().chain(health) {
             let request = format!("GET /{path} HTTP/1.1\r\nhost: h\r\nconnection: close\r\n\r\n");
-            let output = raw_http::exchange_plaintext(address, request.as_bytes());
-            let is_page = output.starts_with(b"HTTP/1.1 200 ");
-            let text = || String::from_utf8_lossy(&output).into_owned();
-            assert!(is_page, "{name} /{path}: {}", text());
-            field.add_output("metrics", format!("{name} /{path}"), output);
+            // A busy node may not confirm its leader in time. That page is searched too.
+            wait::until(&format!("{name} /{path} is good"), || {
+                let output = raw_http::exchange_plaintext(address, request.as_bytes());
+                let is_good = output.starts_with(b"HTTP/1.1 200 ");
+                field.add_output("metrics", format!("{name} /{path}"), output);
+                is_good.then_some(())
+            });
         }
     }
     field.ward_all(ExpectedExit::Success, &["cluster", "status"], b"");
