@@ -103,7 +103,7 @@ impl Side {
             // Switches need IGMP to deliver multicast, and the device needs errors to find the MTU.
             passed.push("ip protocol igmp");
             if self.own == Direction::In {
-                passed.extend(["icmp type { 3, 11, 12 }", "icmpv6 type 1-4"]);
+                passed.extend(ICMP_ERRORS);
             }
         }
         let mut rules: Vec<_> = passed.iter().map(|it| format!("{it} accept")).collect();
@@ -256,13 +256,20 @@ const FAMILIES: [Family; 2] = [
     },
 ];
 
+// A later fragment has no ports or type, but some kernels compare its first bytes with them. So the
+// rules that pass IPv4 from any address test the fragment's offset.
+const ICMP_ERRORS: [&str; 2] = [
+    "ip frag-off & 0x1fff == 0 icmp type { 3, 11, 12 }",
+    "icmpv6 type 1-4",
+];
+
 const SIDES: [Side; 2] = [
     Side {
         own: Direction::Out,
         other: Direction::In,
         peer: "daddr",
         always: [
-            "meta protocol ip udp sport 68 udp dport 67",
+            "ip frag-off & 0x1fff == 0 udp sport 68 udp dport 67",
             "meta protocol ip6 udp sport 546 udp dport 547",
             "icmpv6 type { 131, 132, 133, 135, 136, 143 }",
         ],
@@ -272,7 +279,7 @@ const SIDES: [Side; 2] = [
         other: Direction::Out,
         peer: "saddr",
         always: [
-            "meta protocol ip udp sport 67 udp dport 68",
+            "ip frag-off & 0x1fff == 0 udp sport 67 udp dport 68",
             "meta protocol ip6 udp dport 546",
             "icmpv6 type { 130-137, 143 }",
         ],
