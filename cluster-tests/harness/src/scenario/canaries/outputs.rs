@@ -1,6 +1,7 @@
 //! Collects every output in which a canary could appear, and searches it.
 
 use std::fs;
+use std::io::BufRead;
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -158,8 +159,10 @@ pub(super) fn stopped(field: Setup, follower: LogCopier, key: &str) -> Report {
 
 /// Whether a log was written at level TRACE from its beginning to its end, with every line.
 fn trace(path: &Path, log: &[u8], controls: &mut Controls) {
-    let lines = log.split(|byte| *byte == b'\n');
+    // Unlike that of slices, this `split` is fast in a debug build too.
+    let lines = BufRead::split(log, b'\n').map(|line| line.expect("memory can be read"));
     controls.dropped_lines += lines.filter(|line| line.ends_with(DROPPED_LINES)).count();
+
     let part = log.len().min(PART_BYTES);
     controls.logs += 1;
     for (what, part, line) in [

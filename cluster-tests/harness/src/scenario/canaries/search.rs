@@ -127,8 +127,8 @@ struct Needle<'a> {
 /// Finds many needles in one pass.
 pub struct Search<'a> {
     needles: Vec<Needle<'a>>,
-    /// Which needles begin with these two bytes.
-    beginnings: Vec<Vec<usize>>,
+    /// The positions in `needles`, by their [`bucket`].
+    buckets: Vec<Box<[usize]>>,
 }
 
 /// How often a canary was found: what it is, and in which form.
@@ -136,13 +136,15 @@ pub type Found<'a> = BTreeMap<(&'a str, &'static str), usize>;
 
 impl<'a> Search<'a> {
     fn new(needles: Vec<Needle<'a>>) -> Self {
-        let mut beginnings = vec![Vec::new(); 1 << 16];
+        let mut buckets = vec![Vec::new(); BUCKETS];
         for (at, needle) in needles.iter().enumerate() {
-            beginnings[pair(needle.bytes[0], needle.bytes[1])].push(at);
+            let bucket = bucket(&needle.bytes).expect("a canary has at least four bytes");
+            buckets[bucket].push(at);
         }
+
         Self {
             needles,
-            beginnings,
+            buckets: buckets.into_iter().map(Vec::into_boxed_slice).collect(),
         }
     }
 
@@ -153,21 +155,45 @@ impl<'a> Search<'a> {
 
     pub fn find(&self, hay: &[u8]) -> Found<'a> {
         let mut found = Found::new();
-        for (at, two) in hay.windows(2).enumerate() {
-            for needle in &self.beginnings[pair(two[0], two[1])] {
-                let needle = &self.needles[*needle];
-                if hay[at..].starts_with(&needle.bytes) {
-                    *found.entry((needle.what, needle.form)).or_default() += 1;
-                }
+        let buckets = self.buckets.as_slice();
+        let mut rest = hay;
+
+        // This runs unoptimised for each byte of all logs. Iterators would make several calls a
+        // byte, and slice patterns make none.
+        while let (Some(bucket), [_, following @ ..]) = (bucket(rest), rest) {
+            if let candidates @ [_, ..] = &*buckets[bucket] {
+                self.count_at_start(rest, candidates, &mut found);
+            }
+            rest = following;
+        }
+
+        found
+    }
+
+    /// Counts the candidates with which `hay` begins.
+    fn count_at_start(&self, hay: &[u8], candidates: &[usize], found: &mut Found<'a>) {
+        for candidate in candidates {
+            let needle = &self.needles[*candidate];
+            if hay.starts_with(&needle.bytes) {
+                *found.entry((needle.what, needle.form)).or_default() += 1;
             }
         }
-        found
     }
 }
 
-fn pair(first: u8, second: u8) -> usize {
-    usize::from(first) << 8 | usize::from(second)
+/// A hash of the first four bytes; `None` if there are fewer.
+fn bucket(bytes: &[u8]) -> Option<usize> {
+    let [first, second, third, fourth, ..] = *bytes else {
+        return None;
+    };
+    let high = usize::from(first) << 8 | usize::from(second);
+    let low = usize::from(third) << 8 | usize::from(fourth);
+
+    Some((high << 16 | low) % BUCKETS)
 }
+
+/// A prime, so that each of the four bytes affects the bucket.
+const BUCKETS: usize = 65_521;
 
 const PART_BYTES: usize = 12;
 
