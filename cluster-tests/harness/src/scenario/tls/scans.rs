@@ -34,7 +34,7 @@ pub struct Scan {
 }
 
 /// What testssl.sh reports of every certificate that is not for the web, and why it is right here.
-const ACCEPTED: [(&str, &str); 11] = [
+const ACCEPTED: [(&str, &str); 10] = [
     (
         "engine_problem",
         "it means the scanner's own openssl, which has no GOST",
@@ -74,10 +74,6 @@ const ACCEPTED: [(&str, &str); 11] = [
     (
         "cert_notBefore",
         "the site's clocks are ahead of this machine's",
-    ),
-    (
-        "DNS_CAArecord",
-        "no public authority is asked for certificates",
     ),
 ];
 
@@ -189,6 +185,15 @@ fn testssl(port: Port) -> Scan {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let json = folder.path().join("found.json");
     let mut command = Command::new("testssl");
+
+    // Each openssl that it starts would parse all public authorities, none of which signs for Ward.
+    // Its check of the chain has stores of its own.
+    command.env("SSL_CERT_FILE", "/dev/null");
+    // bash handles bytes faster than UTF-8.
+    command.env("LC_ALL", "C");
+    // A loopback address has no records.
+    command.args(["--nodns", "none"]);
+
     // With `--warnings batch` it would end at a warning, see `OPENSSL_REFUSED`.
     command.args(["--quiet", "--warnings", "off"]);
     // Protocols and the certificate.
