@@ -226,7 +226,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The gateway does not reach the KMS. Devices are served for their offline allowance."
+          summary: "The gateway does not reach the KMS. It serves on its last state, and gets no orders."
       - alert: WardOfflineTimeEnding
         expr: ward_offline_time_left_seconds < 1200 and ward_lease_seconds == 0
         for: 1m

@@ -8,6 +8,7 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::text::counted;
 use common::time::rounded;
 use routes::EntryError;
 use serde::de::DeserializeOwned;
@@ -158,11 +159,14 @@ impl FloatingAddress {
 }
 
 /// How long devices are served without the KMS: until their offline allowance or their certificate
-/// ends.
+/// ends. A device without an allowance counts with 4 294 967 295 seconds.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct TimeLeft {
     /// How many are still served.
     pub devices: usize,
+    /// How many of them have no offline allowance.
+    #[serde(default)]
+    pub devices_without_limit: usize,
     /// The one that is cut first.
     pub first_device: String,
     pub first_s: u64,
@@ -177,7 +181,16 @@ impl TimeLeft {
         let [first, last] = [self.first_s, self.last_s]
             .map(Duration::from_secs)
             .map(rounded);
+        let unlimited = counted(self.devices_without_limit as u64, "device");
+        let limited = self.devices.saturating_sub(self.devices_without_limit);
         match self.devices {
+            _ if limited == 0 => {
+                format!("the KMS grants no lease: no time limit applies to its {unlimited}")
+            }
+            _ if self.devices_without_limit > 0 => format!(
+                "the KMS grants no lease: no time limit applies to {unlimited}, and one to \
+                 {limited} more; the first is cut off in {first}"
+            ),
             1 => format!("the KMS grants no lease: 1 device has at most {first} left"),
             all => format!(
                 "the KMS grants no lease: {all} devices have at most {last} left, the first of \

@@ -217,6 +217,10 @@ pub const LEASE_INTERVAL: Duration = Duration::from_secs(3);
 /// How often flows are cut whose device's lease has ended. Nothing is forwarded of them meanwhile.
 pub const LEASE_SWEEP_INTERVAL: Duration = Duration::from_millis(500);
 
+/// For so long after a reboot the KMS is waited for, before devices without an offline allowance
+/// are served on the saved state. A request that fails ends the wait.
+pub const SAVED_STATE_DELAY: Duration = Duration::from_secs(3);
+
 /// How often the saved lease is compared with the current one.
 pub const LEASE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 

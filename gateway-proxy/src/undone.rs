@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use common::generation::Generation;
 use common::ids::DeviceId;
+use common::offline_allowance::NO_LIMIT;
 use kms_client::model::ContainLevel;
 use routes::EntryName;
 use serde_json::json;
@@ -85,11 +86,14 @@ pub(crate) fn of_device(
                 state.services.join(" ")
             )
         };
+        let allowance = match state.allowance {
+            NO_LIMIT => "none".to_owned(),
+            limit => format!("{} s", limit.as_secs()),
+        };
         let edge = state.gateway.as_deref().unwrap_or("any edge");
         format!(
-            "{} ({edge}, offline allowance {} s)",
-            order.trim_end(),
-            state.allowance.as_secs()
+            "{} ({edge}, offline allowance {allowance})",
+            order.trim_end()
         )
     };
     let before = describe(before);

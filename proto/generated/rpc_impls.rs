@@ -554,6 +554,16 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::SetDefaultAllowanceRequest {
+const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/SetDefaultAllowance";
+type Response = crate::admin::v1::SetDefaultAllowanceResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::DescribeContainmentRequest {
 const PATH: &'static str = "/ward.admin.v1.DeviceAdminService/DescribeContainment";
 type Response = crate::admin::v1::DescribeContainmentResponse;

@@ -71,6 +71,7 @@
     "/ward.admin.v1.DeviceAdminService/ReleaseDevice",
     "/ward.admin.v1.DeviceAdminService/RevokeDevice",
     "/ward.admin.v1.DeviceAdminService/SetOfflineAllowance",
+    "/ward.admin.v1.DeviceAdminService/SetDefaultAllowance",
     "/ward.admin.v1.DeviceAdminService/DescribeContainment",
     "/ward.admin.v1.TokenAdminService/CreateJoinToken",
     "/ward.admin.v1.GatewayAdminService/RevokeGateway",

@@ -1741,7 +1741,7 @@ pub struct EnrollDeviceRequest {
     #[prost(message, optional, tag = "4")]
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
     /// How long a gateway that cannot reach the KMS continues to forward for it, in seconds: 0 to
-    /// 86 400; absent means 3 600.
+    /// 86 400, or 4 294 967 295 for no limit. If absent, it follows the cluster's default.
     #[prost(uint32, optional, tag = "5")]
     pub offline_allowance_s: ::core::option::Option<u32>,
     /// Re-enrols the id of a revoked device as a new incarnation, with a new version of the same key.
@@ -1812,6 +1812,7 @@ pub struct PendingGateway {
     /// Milliseconds until it can no longer forward in violation of the order, even if it never
     /// contacts the cluster again. 4 294 967 295 means no limit: the edge reports a transparent route
     /// of the device without firewall rules, so its host forwards the device's packets.
+    /// 4 294 967 294 means no limit for any other reason: the gateway may still acknowledge.
     #[prost(uint64, tag = "2")]
     pub remaining_ms: u64,
 }
@@ -1915,12 +1916,35 @@ pub struct SetOfflineAllowanceRequest {
     /// The device id.
     #[prost(string, tag = "1")]
     pub device_id: ::prost::alloc::string::String,
-    /// Seconds, 0 to 86 400.
+    /// Seconds, 0 to 86 400, or 4 294 967 295 for no limit.
     #[prost(uint32, tag = "2")]
     pub offline_allowance_s: u32,
     /// The idempotency key of this write.
     #[prost(message, optional, tag = "3")]
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// The device follows the cluster's default instead. Send it with 4 294 967 295 seconds, which
+    /// nodes before 0.5.0 refuse.
+    #[prost(bool, tag = "4")]
+    pub follows_default: bool,
+}
+/// Sets the cluster's default offline allowance.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetDefaultAllowanceRequest {
+    /// Seconds, 0 to 86 400, or 4 294 967 295 for no limit. Required.
+    #[prost(uint32, optional, tag = "1")]
+    pub offline_allowance_s: ::core::option::Option<u32>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The default is set.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetDefaultAllowanceResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
 /// The allowance is set. A lower value applies to a gateway once that gateway has acknowledged it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2317,8 +2341,8 @@ pub mod device_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
-        /// Sets how long gateways that cannot reach the KMS continue to forward for a device. Fails with
-        /// CONFLICT while an order is pending, because that order depends on the previous allowance.
+        /// Sets how long gateways that cannot reach the KMS continue to forward for a device. A limit
+        /// fails with CONFLICT while an order is pending, because that order depends on the previous one.
         pub async fn set_offline_allowance(
             &mut self,
             request: impl tonic::IntoRequest<super::SetOfflineAllowanceRequest>,
@@ -2344,6 +2368,37 @@ pub mod device_admin_service_client {
                     GrpcMethod::new(
                         "ward.admin.v1.DeviceAdminService",
                         "SetOfflineAllowance",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Sets that time for all present and future devices without an allowance of their own, also while
+        /// orders are pending.
+        pub async fn set_default_allowance(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetDefaultAllowanceRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetDefaultAllowanceResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.DeviceAdminService/SetDefaultAllowance",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.DeviceAdminService",
+                        "SetDefaultAllowance",
                     ),
                 );
             self.inner.unary(req, path, codec).await
@@ -2457,13 +2512,22 @@ pub mod device_admin_service_server {
             tonic::Response<super::RevokeDeviceResponse>,
             tonic::Status,
         >;
-        /// Sets how long gateways that cannot reach the KMS continue to forward for a device. Fails with
-        /// CONFLICT while an order is pending, because that order depends on the previous allowance.
+        /// Sets how long gateways that cannot reach the KMS continue to forward for a device. A limit
+        /// fails with CONFLICT while an order is pending, because that order depends on the previous one.
         async fn set_offline_allowance(
             &self,
             request: tonic::Request<super::SetOfflineAllowanceRequest>,
         ) -> std::result::Result<
             tonic::Response<super::SetOfflineAllowanceResponse>,
+            tonic::Status,
+        >;
+        /// Sets that time for all present and future devices without an allowance of their own, also while
+        /// orders are pending.
+        async fn set_default_allowance(
+            &self,
+            request: tonic::Request<super::SetDefaultAllowanceRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetDefaultAllowanceResponse>,
             tonic::Status,
         >;
         /// Returns the progress of the current order.
@@ -2911,6 +2975,55 @@ pub mod device_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = SetOfflineAllowanceSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.DeviceAdminService/SetDefaultAllowance" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetDefaultAllowanceSvc<T: DeviceAdminService>(pub Arc<T>);
+                    impl<
+                        T: DeviceAdminService,
+                    > tonic::server::UnaryService<super::SetDefaultAllowanceRequest>
+                    for SetDefaultAllowanceSvc<T> {
+                        type Response = super::SetDefaultAllowanceResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetDefaultAllowanceRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as DeviceAdminService>::set_default_allowance(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetDefaultAllowanceSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -3520,7 +3633,8 @@ pub mod gateway_admin_service_client {
         }
         /// Revokes a gateway permanently: it gets no more leases or certificates, and its requests are
         /// refused. Other gateways refuse its certificate and the device certificates that it holds.
-        /// Orders wait for it only until its last lease and the offline allowances have expired. A join
+        /// Orders wait for it only until its last lease and the device's offline allowance, if any, have
+        /// expired, or until the other end of its tunnels has acknowledged them. A join
         /// token that is later created for its id enrols a new incarnation (see FormerIncarnation).
         pub async fn revoke_gateway(
             &mut self,
@@ -3597,7 +3711,8 @@ pub mod gateway_admin_service_server {
     pub trait GatewayAdminService: std::marker::Send + std::marker::Sync + 'static {
         /// Revokes a gateway permanently: it gets no more leases or certificates, and its requests are
         /// refused. Other gateways refuse its certificate and the device certificates that it holds.
-        /// Orders wait for it only until its last lease and the offline allowances have expired. A join
+        /// Orders wait for it only until its last lease and the device's offline allowance, if any, have
+        /// expired, or until the other end of its tunnels has acknowledged them. A join
         /// token that is later created for its id enrols a new incarnation (see FormerIncarnation).
         async fn revoke_gateway(
             &self,

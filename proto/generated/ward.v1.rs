@@ -2998,8 +2998,8 @@ pub struct Containment {
     /// With RESTRICT: the services that its flows may still reach.
     #[prost(string, repeated, tag = "2")]
     pub services: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Grows by one with each order, release and change of the offline allowance; 0 when there was
-    /// none. Gateways acknowledge it (AcknowledgeContainment).
+    /// Grows by one with each order, release, new offline limit and end of plain text; 0 when there
+    /// was none. Gateways acknowledge it (AcknowledgeContainment).
     #[prost(uint64, tag = "3")]
     pub epoch: u64,
     /// When it was ordered, milliseconds since 1970-01-01 UTC; 0 when there was none.
@@ -3011,8 +3011,8 @@ pub struct Containment {
     /// The case it belongs to, or empty.
     #[prost(string, tag = "6")]
     pub case_id: ::prost::alloc::string::String,
-    /// Whether every gateway has acknowledged this epoch or could no longer forward. If so, no further
-    /// acknowledgement is needed.
+    /// Whether on each path a gateway has acknowledged this epoch or could no longer forward. If so,
+    /// no further acknowledgement is needed.
     #[prost(bool, tag = "7")]
     pub settled: bool,
 }
@@ -3047,8 +3047,26 @@ pub struct Device {
     #[prost(message, optional, tag = "8")]
     pub containment: ::core::option::Option<Containment>,
     /// How long a gateway that cannot reach the KMS continues to forward for this device, in seconds.
+    /// 4 294 967 295 with `no_offline_limit`.
     #[prost(uint32, tag = "9")]
     pub offline_allowance_s: u32,
+    /// Whether such a gateway serves it without a limit, also after a reboot.
+    #[prost(bool, tag = "10")]
+    pub no_offline_limit: bool,
+    /// Only for gateways; absent from nodes before 0.5.0.
+    #[prost(message, optional, tag = "11")]
+    pub traits: ::core::option::Option<DeviceTraits>,
+}
+/// What gateways store of a device with its order.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeviceTraits {
+    /// From its inventory.
+    #[prost(enumeration = "Criticality", tag = "1")]
+    pub criticality: i32,
+    /// Whether it has an order for plain text. If not, a gateway sends none, whatever policies it has.
+    #[prost(bool, tag = "2")]
+    pub has_plain_text_order: bool,
 }
 /// Requests one device.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3177,6 +3195,39 @@ impl ContainLevel {
             "CONTAIN_LEVEL_RESTRICT" => Some(Self::Restrict),
             "CONTAIN_LEVEL_ISOLATE" => Some(Self::Isolate),
             "CONTAIN_LEVEL_REVOKE" => Some(Self::Revoke),
+            _ => None,
+        }
+    }
+}
+/// What is declared of the harm that a device's failure does.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Criticality {
+    /// Nothing, or something that Ward does not know.
+    Unspecified = 0,
+    /// Life support.
+    LifeSupport = 1,
+    /// Diagnostic or administrative.
+    Other = 2,
+}
+impl Criticality {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "CRITICALITY_UNSPECIFIED",
+            Self::LifeSupport => "CRITICALITY_LIFE_SUPPORT",
+            Self::Other => "CRITICALITY_OTHER",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CRITICALITY_UNSPECIFIED" => Some(Self::Unspecified),
+            "CRITICALITY_LIFE_SUPPORT" => Some(Self::LifeSupport),
+            "CRITICALITY_OTHER" => Some(Self::Other),
             _ => None,
         }
     }
@@ -4750,6 +4801,10 @@ pub struct GetClusterStatusResponse {
     /// cannot read the segments.
     #[prost(bool, optional, tag = "21")]
     pub has_enforced_segments: ::core::option::Option<bool>,
+    /// The offline allowance of devices without one of their own, in seconds; 4 294 967 295 for no
+    /// limit. Also for `addresses_only`. Absent from nodes before 0.5.0, which means 3 600.
+    #[prost(uint32, optional, tag = "22")]
+    pub default_offline_allowance_s: ::core::option::Option<u32>,
 }
 /// The routes, reverse routes and services of the cluster, by their state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -5715,6 +5770,12 @@ pub struct DeviceChanged {
     /// As in Device.
     #[prost(string, tag = "6")]
     pub gateway: ::prost::alloc::string::String,
+    /// As in Device.
+    #[prost(bool, tag = "7")]
+    pub no_offline_limit: bool,
+    /// As in Device.
+    #[prost(message, optional, tag = "8")]
+    pub traits: ::core::option::Option<DeviceTraits>,
 }
 /// Confirms that the stream is still active.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -5762,6 +5823,10 @@ pub struct FlowPolicies {
     /// Cedar, one policy per text, each with an @id.
     #[prost(string, repeated, tag = "1")]
     pub texts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The cluster's time, in milliseconds since 1970-01-01 UTC, from which a gateway counts the time
+    /// until each policy ends. 0 from nodes before 0.5.0.
+    #[prost(uint64, tag = "2")]
+    pub now_ms: u64,
 }
 /// Generated client implementations.
 pub mod watch_service_client {

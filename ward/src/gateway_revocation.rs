@@ -54,8 +54,8 @@ fn assumption_message(gateway_id: &str) -> String {
 fn success_message(gateway_id: &str) -> String {
     format!(
         "{gateway_id} is revoked, and other gateways refuse its certificates. If it runs somewhere, \
-         orders wait for it until its last lease and each device's offline allowance have run out. \
-         For a box that filters its port they wait without a limit, until it is replaced. \
+         orders wait for it unless the other end of its tunnels confirms them. They wait without a \
+         limit for devices that have no offline allowance, and for a box that filters its port. \
          If you know that its host is off: `ward cluster confirm-gateway-off {gateway_id}`. \
          To enrol another edge with this id: `ward token add {gateway_id} --role edge`; \
          another core: `ward token add {gateway_id} --role core`"

@@ -89,6 +89,7 @@ mod loopback_console;
 mod new_policy;
 mod node_names;
 mod notices;
+mod offline_allowance;
 mod out_file;
 mod output;
 pub(crate) mod ports;

@@ -8,8 +8,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use common::criticality::Criticality;
 use common::generation::Generation;
 use common::ids::{DeviceId, ServiceName};
+use common::offline_allowance::NO_LIMIT;
 use futures::task::AtomicWaker;
 use kms_client::model::ContainLevel;
 use net::identity::{FormerIncarnations, Lineage};
@@ -33,12 +35,17 @@ pub struct ContainmentState {
     pub level: ContainLevel,
     /// At level restrict, the services it may still reach.
     pub services: Vec<String>,
-    /// How long it may be served beyond the lease.
+    /// How long it may be served beyond the lease, or [`NO_LIMIT`].
     pub allowance: Duration,
     /// Nobody needs to acknowledge this epoch any more.
     pub settled: bool,
     /// The edge gateway that serves it; none means any. Policies see it.
     pub gateway: Option<String>,
+    /// What its inventory declares.
+    pub criticality: Criticality,
+    /// The KMS has no order for plain text. That counts even before the policies have followed, so
+    /// that an acknowledgement of this epoch confirms it.
+    pub is_plain_text_ended: bool,
 }
 
 #[derive(Debug)]
@@ -347,6 +354,9 @@ impl DeviceAccess {
         if !containment.allows(&target.service) {
             return Err(DenyReason::Contained);
         }
+        if target.plaintext && containment.is_plain_text_ended {
+            return Err(DenyReason::Denied);
+        }
         let gateway = containment.gateway.as_deref();
         if self.authorizer.authorize(&self.device, gateway, target) {
             Ok(())
@@ -378,24 +388,23 @@ impl DeviceAccess {
 
     /// Checks that this gateway's last contact with the KMS is recent enough to serve this device.
     ///
-    /// The KMS grants the gateway a short lease, and each device has an offline allowance on top of
+    /// The KMS grants the gateway a short lease, and a device may have an offline allowance on top of
     /// that. For example, if the lease ends at 10:00 and the allowance is one hour, the device is
     /// served until 11:00. Flows call this before each write, so that a process that was paused
-    /// cannot forward after that time.
+    /// cannot forward after that time. Without an allowance, any former lease is enough.
     ///
     /// # Errors
     /// [`DenyReason::NoLease`] if that time has come, or if the gateway never had a lease.
     pub(super) fn check_lease(&self) -> Result<(), DenyReason> {
-        let lease_end_ns = self.lease.until_ns();
         let allowance_ns = self.allowance_ns.load(Ordering::Relaxed);
-        let was_ever_granted = lease_end_ns > 0;
-        let deadline_ns = lease_end_ns.saturating_add(allowance_ns);
-
-        // The boot clock cannot be set, and also runs while the machine sleeps.
-        if was_ever_granted && nanoseconds(sys::clock::boottime()) < deadline_ns {
+        if self.lease.covers(allowance_ns) {
             return Ok(());
         }
         Err(DenyReason::NoLease)
+    }
+
+    pub(super) fn has_no_limit(&self) -> bool {
+        self.allowance_ns.load(Ordering::Relaxed) >= nanoseconds(NO_LIMIT)
     }
 
     /// Orders up to this epoch outlive a restart of this gateway.

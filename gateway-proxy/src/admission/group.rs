@@ -24,7 +24,7 @@ impl DeviceTable {
     /// Whether the device is known not to be one of this edge, which has the id `own`.
     pub(crate) fn is_elsewhere(&self, device: &DeviceId, own: &str) -> bool {
         // The devices may arrive before the first lease, and so before the group.
-        if self.lease().until().is_none() {
+        if !self.lease().was_granted() {
             return false;
         }
         let group = self.group();

@@ -6,11 +6,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::generation::Generation;
+use common::offline_allowance::NO_LIMIT;
 
-/// The end of the lease on `CLOCK_BOOTTIME`, which also runs while the machine sleeps. Before the
-/// first one it counts as expired.
+/// Times are nanoseconds on `CLOCK_BOOTTIME`, which also runs while the machine sleeps.
 #[derive(Debug, Default)]
-pub struct ForwardingLease(AtomicU64);
+pub struct ForwardingLease {
+    /// The end of the lease; 0 before the first one since the machine's start.
+    until_ns: AtomicU64,
+    /// From when devices without an offline allowance are served; 0 until orders and policies are
+    /// known as they were at some lease.
+    unlimited_from_ns: AtomicU64,
+}
 
 /// Holds a granted lease back until everything that was ordered before it is known here.
 ///
@@ -43,7 +49,7 @@ struct Granted {
 impl ForwardingLease {
     /// When it ends; `None` when there never was one.
     pub fn until(&self) -> Option<Duration> {
-        match self.0.load(Ordering::Relaxed) {
+        match self.until_ns.load(Ordering::Relaxed) {
             0 => None,
             nanoseconds => Some(Duration::from_nanos(nanoseconds)),
         }
@@ -51,14 +57,46 @@ impl ForwardingLease {
 
     /// Moves its end, never back.
     pub fn extend(&self, until: Duration) {
-        self.0.fetch_max(nanoseconds(until), Ordering::Relaxed);
+        self.until_ns
+            .fetch_max(nanoseconds(until), Ordering::Relaxed);
+        self.unlimited_from_ns.store(AT_ONCE, Ordering::Relaxed);
     }
 
-    /// In nanoseconds, 0 before the first one: for the byte path.
-    pub(super) fn until_ns(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
+    /// Whether there ever was one, also before the machine's last start.
+    pub fn was_granted(&self) -> bool {
+        self.unlimited_from_ns.load(Ordering::Relaxed) != 0
+    }
+
+    /// The state of a lease from before the machine's start is loaded. Devices without an offline
+    /// allowance are served on it from this time on, or sooner with [`Self::resume_now`].
+    pub fn resume_at(&self, boottime: Duration) {
+        let from_ns = nanoseconds(boottime).max(AT_ONCE);
+        let if_unset = |known_ns| (known_ns == 0).then_some(from_ns);
+        let from = &self.unlimited_from_ns;
+        from.fetch_update(Ordering::Relaxed, Ordering::Relaxed, if_unset)
+            .ok();
+    }
+
+    /// The KMS has nothing newer than the loaded state, if there is one.
+    pub fn resume_now(&self) {
+        self.unlimited_from_ns.fetch_min(AT_ONCE, Ordering::Relaxed);
+    }
+
+    /// Whether a device with this offline allowance may be served now. For the byte path.
+    pub(super) fn covers(&self, allowance_ns: u64) -> bool {
+        // The boot clock cannot be set.
+        let now_ns = nanoseconds(sys::clock::boottime());
+
+        if allowance_ns >= nanoseconds(NO_LIMIT) {
+            let from_ns = self.unlimited_from_ns.load(Ordering::Relaxed);
+            return from_ns > 0 && now_ns >= from_ns;
+        }
+        let until_ns = self.until_ns.load(Ordering::Relaxed);
+        until_ns > 0 && now_ns < until_ns.saturating_add(allowance_ns)
     }
 }
+
+const AT_ONCE: u64 = 1;
 
 impl PendingLease {
     /// With no lease, and no known index.
@@ -133,7 +171,7 @@ impl PendingLease {
                 ..PendingState::default()
             };
             let now = nanoseconds(sys::clock::boottime());
-            self.lease.0.fetch_min(now, Ordering::Relaxed);
+            self.lease.until_ns.fetch_min(now, Ordering::Relaxed);
         }
         (generation == state.generation).then_some(state)
     }
@@ -199,6 +237,22 @@ mod tests {
         assert!(pending.granted(second, later));
         assert!(!pending.granted(Generation::new(3).first_index(), later));
         assert!(has_ended());
+    }
+
+    #[test]
+    fn only_devices_without_a_limit_are_served_on_the_state_of_another_boot() {
+        let [hour, no_limit] = [LATER * 36, NO_LIMIT].map(nanoseconds);
+        let lease = ForwardingLease::default();
+        lease.resume_now();
+        assert!(!lease.covers(no_limit), "no state is known");
+
+        lease.resume_at(sys::clock::boottime() + NO_LIMIT);
+        assert!(lease.was_granted());
+        assert!(!lease.covers(no_limit), "the KMS is asked first");
+
+        lease.resume_now();
+        assert!(lease.covers(no_limit));
+        assert!(!lease.covers(hour));
     }
 
     #[test]

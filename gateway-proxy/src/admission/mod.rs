@@ -15,6 +15,7 @@ mod lease;
 mod limits;
 mod orders;
 mod policies;
+mod policy_ends;
 pub(crate) mod refusal;
 mod saved;
 #[cfg(test)]
@@ -30,8 +31,9 @@ pub use device::{ContainmentState, DeviceAccess, FlowGuard};
 use kms_client::model::ContainLevel;
 pub use lease::{ForwardingLease, PendingLease};
 pub use limits::{FlowLimits, FlowPermit};
-use net::identity::FormerIncarnations;
+use net::identity::{CertificateInfo, FormerIncarnations};
 pub use orders::OrderId;
+pub use policy_ends::PolicyEnds;
 use protocols::protocol::Protocol;
 pub use saved::{SavedState, SavedStateFile};
 use tokio::sync::Notify;
@@ -209,7 +211,19 @@ impl DeviceTable {
     /// # Errors
     /// This version cannot decide with them. Those that were in force stay so.
     pub fn set_policies(&self, texts: Arc<[String]>) -> Result<bool, Error> {
-        let changed = self.0.authorizer.replace(texts)?;
+        self.set_policies_with_ends(texts, &PolicyEnds::default())
+    }
+
+    /// As [`Self::set_policies`]. The policies end no later than `ends` says.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn set_policies_with_ends(
+        &self,
+        texts: Arc<[String]>,
+        ends: &PolicyEnds,
+    ) -> Result<bool, Error> {
+        let changed = self.0.authorizer.replace(texts, ends)?;
         if changed {
             // After the change: a flow that is admitted meanwhile sees it, or is found here.
             self.all()
@@ -228,6 +242,17 @@ impl DeviceTable {
     pub fn is_in_time(&self, device: &DeviceId) -> bool {
         let access = self.find(device);
         access.is_some_and(|access| access.containment().is_some() && access.check_lease().is_ok())
+    }
+
+    /// Whether the device is known, and has no offline allowance.
+    pub fn has_no_limit(&self, device: &DeviceId) -> bool {
+        self.find(device).is_some_and(|it| it.has_no_limit())
+    }
+
+    /// Whether this certificate, of either end of a tunnel, is too old for the device's flows.
+    /// Only the KMS renews certificates, so none is for a device without a limit (ADR 0108).
+    pub(crate) fn is_too_old(&self, certificate: &CertificateInfo, device: &DeviceId) -> bool {
+        certificate.is_expired(sys::clock::wall_ms()) && !self.has_no_limit(device)
     }
 
     /// Whether a device may be served now, as far as orders and time say.

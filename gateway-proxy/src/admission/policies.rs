@@ -3,7 +3,6 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use common::decision::DecisionOutcome;
@@ -11,8 +10,8 @@ use common::error::Error;
 use common::ids::{DeviceId, ServiceName};
 use protocols::protocol::Protocol;
 use routes::flow_policy::{Flow, FlowPolicies};
-use routes::flow_policy_end;
 
+use super::PolicyEnds;
 use crate::limits::DECISIONS_MAX;
 
 /// The current policies. `None` before the KMS has sent any: the gateway's settings decide alone
@@ -23,7 +22,7 @@ pub(super) struct FlowAuthorizer(ArcSwapOption<Current>);
 #[derive(Debug)]
 struct Current {
     policies: FlowPolicies,
-    ends: Ends,
+    ends: PolicyEnds,
     connect: Mutex<DecisionCache>,
     plain: Mutex<DecisionCache>,
 }
@@ -55,15 +54,17 @@ impl FlowAuthorizer {
     ///
     /// # Errors
     /// This version cannot evaluate them. The former ones stay in force.
-    pub(super) fn replace(&self, texts: Arc<[String]>) -> Result<bool, Error> {
-        if self.texts().as_ref() == Some(&texts) {
+    pub(super) fn replace(&self, texts: Arc<[String]>, given: &PolicyEnds) -> Result<bool, Error> {
+        // The wall clock comes last: it may have been set back since a policy arrived.
+        let (former_texts, former_ends) = self.texts_and_ends();
+        let by_wall_clock = PolicyEnds::of(&texts, sys::clock::wall_ms(), sys::clock::boottime());
+        let ends = PolicyEnds::first_known(&texts, [given, &former_ends, &by_wall_clock]);
+        if former_texts.as_ref() == Some(&texts) && ends == former_ends {
             return Ok(false);
         }
 
-        let former = self.0.load_full();
-        let former_ends = former.map(|former| former.ends.clone()).unwrap_or_default();
         let current = Current {
-            ends: former_ends.updated(&texts, sys::clock::wall_ms(), sys::clock::boottime()),
+            ends,
             policies: FlowPolicies::read(texts)?,
             connect: Mutex::default(),
             plain: Mutex::default(),
@@ -77,6 +78,14 @@ impl FlowAuthorizer {
         let current = self.0.load();
         let current = current.as_ref()?;
         Some(Arc::clone(current.policies.texts()))
+    }
+
+    /// The same, with the ends of those policies.
+    pub(super) fn texts_and_ends(&self) -> (Option<Arc<[String]>>, PolicyEnds) {
+        match self.0.load().as_ref() {
+            Some(it) => (Some(Arc::clone(it.policies.texts())), it.ends.clone()),
+            None => (None, PolicyEnds::default()),
+        }
     }
 
     /// Whether the same flow may be decided otherwise at another time.
@@ -169,35 +178,6 @@ impl Current {
     }
 }
 
-/// The ends of policies, each with the boot time at which it comes. A wall clock that is set back
-/// neither lengthens nor revives a policy.
-#[derive(Clone, Debug, Default)]
-struct Ends(Vec<(u64, Duration)>);
-
-impl Ends {
-    /// The ends of the policies in `texts`. An end that is known already keeps its boot time,
-    /// because the wall clock may have been set back since it arrived.
-    fn updated(&self, texts: &[String], now_ms: u64, boottime: Duration) -> Self {
-        let ends = texts.iter().filter_map(|text| {
-            let ends_ms = flow_policy_end::read(text)?;
-            if let Some(known) = self.0.iter().find(|(known_ms, _)| *known_ms == ends_ms) {
-                return Some(*known);
-            }
-
-            // One that has ended on arrival is left to the wall clock, which may be ahead.
-            let remaining = Duration::from_millis(ends_ms.checked_sub(now_ms)?);
-            Some((ends_ms, boottime + remaining))
-        });
-        Self(ends.collect())
-    }
-
-    /// The latest end that has come; 0 if none has.
-    fn passed_ms(&self, boottime: Duration) -> u64 {
-        let passed = self.0.iter().filter(|(_, at)| *at <= boottime);
-        passed.map(|(ends_ms, _)| *ends_ms).max().unwrap_or(0)
-    }
-}
-
 /// Gives access to the decisions of this second.
 fn with_cache<T>(
     cache: &Mutex<DecisionCache>,
@@ -210,30 +190,4 @@ fn with_cache<T>(
         cache.permitted.clear();
     }
     at(&mut cache.permitted)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ends_come_by_the_monotonic_clock_too() {
-        let permit = "permit (principal, action, resource);";
-        let texts = [4_000, 7_000, 9_000].map(|ends_ms| flow_policy_end::add(permit, ends_ms));
-        let ends = Ends::default().updated(&texts, 5_000, Duration::from_secs(100));
-        let passed = [101, 102, 104].map(|seconds| ends.passed_ms(Duration::from_secs(seconds)));
-        assert_eq!(passed, [0, 7_000, 9_000]);
-    }
-
-    #[test]
-    fn a_new_policy_revives_no_other_after_the_clock_was_set_back() {
-        let permit = "permit (principal, action, resource);";
-        let texts = [7_000, 90_000].map(|ends_ms| flow_policy_end::add(permit, ends_ms));
-        let first = Ends::default().updated(&texts[..1], 5_000, Duration::from_secs(100));
-
-        let later = Duration::from_secs(110);
-        let both = first.updated(&texts, 1_000, later);
-
-        assert_eq!(both.passed_ms(later), 7_000);
-    }
 }

@@ -2,8 +2,9 @@
 //! continue after a restart without the KMS, neither longer nor with more rights than before. The
 //! control runtime writes and reads it.
 //!
-//! No secret is in it. A lease is a time on `CLOCK_BOOTTIME`, so that it ends with the machine's
-//! run: after a reboot only the orders count, until the KMS grants another one.
+//! No secret is in it. A lease and the ends of policies are times on `CLOCK_BOOTTIME`, so that they
+//! end with the machine's run. After a reboot only devices without an offline allowance are served,
+//! and no permit with an end counts, until the KMS grants another lease (ADR 0108).
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -13,14 +14,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::criticality::Criticality;
 use common::generation::Generation;
 use common::ids::DeviceId;
 use kms_client::model::ContainLevel;
 use net::identity::Incarnation;
+use routes::flow_policy::is_ending_permit;
 use serde::{Deserialize, Serialize};
 
 use super::lease::nanoseconds;
-use super::{ContainmentState, DeviceTable};
+use super::{ContainmentState, DeviceTable, PolicyEnds};
 use crate::limits::{CONTAINMENT_FILE_BYTES_MAX, LEASE_LAG_DIVISOR, LEASE_LAG_MAX};
 
 #[derive(Clone, Debug)]
@@ -35,11 +38,15 @@ pub struct SavedState {
     pub generation: Generation,
     /// The end of the lease, where there was one in this run of the machine.
     pub until: Option<Duration>,
+    /// Whether there ever was a lease. Without one, the rest may be incomplete.
+    pub had_lease: bool,
     /// The edge group that the lease has named.
     pub group: Option<String>,
     pub containments: Vec<(DeviceId, ContainmentState)>,
     /// The policies that decide flows, if the KMS has sent any.
     pub policies: Option<Arc<[String]>>,
+    /// When those of them end that do.
+    pub policy_ends: PolicyEnds,
     /// Incarnations whose certificates are refused, the last one of each identity.
     pub former: Vec<Incarnation>,
 }
@@ -53,16 +60,22 @@ impl SavedState {
     ) -> (Self, Vec<(DeviceId, ContainmentState)>) {
         // First, so that no lease is saved with orders or policies that are older.
         let until = device_table.lease().until();
+        let had_lease = device_table.lease().was_granted();
         let is_served = |(device, _): &(DeviceId, ContainmentState)| served.contains(device);
         // Before the incarnations, which are replaced first when the generation changes.
         let (generation, all) = device_table.snapshot();
         let (containments, others) = all.into_iter().partition(is_served);
+        let (policies, policy_ends) = device_table.0.authorizer.texts_and_ends();
+        let policies =
+            policies.map(|texts| policy_ends.without_ended(&texts, sys::clock::boottime()));
         let saved = Self {
             generation,
             until,
+            had_lease,
             group: device_table.group(),
             containments,
-            policies: device_table.policies(),
+            policies,
+            policy_ends,
             former: device_table.former().all(),
         };
         (saved, others)
@@ -75,7 +88,7 @@ impl SavedState {
             return self != saved;
         };
 
-        // A device without an allowance needs the KMS after a restart anyway.
+        // A device with an allowance of 0 needs the KMS after a restart anyway.
         let allowances = self.containments.iter().map(|(_, it)| it.allowance);
         let lags = allowances
             .filter(|it| !it.is_zero())
@@ -101,6 +114,9 @@ struct Written {
     generation: Option<u32>,
     boot_id: String,
     lease_until_ns: u64,
+    /// Present if the lease was in an earlier run of the machine.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    had_earlier_lease: bool,
     /// Only a member has it. A version without groups then refuses the file, and with it the lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     group: Option<String>,
@@ -110,6 +126,8 @@ struct Written {
     /// Likewise; absent while there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     former_incarnations: Vec<String>,
+    #[serde(default, skip_serializing_if = "PolicyEnds::is_empty")]
+    policy_ends: PolicyEnds,
     #[serde(default, rename = "device")]
     devices: Vec<Device>,
 }
@@ -125,6 +143,23 @@ struct Device {
     allowance_s: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     gateway: Option<String>,
+    /// Absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    criticality: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_plain_text_ended: bool,
+}
+
+impl Written {
+    /// Nothing says how much time has passed since another run of the machine. A policy that
+    /// forbids until some time gets what was left of it at the last lease.
+    fn end_temporary_permits(&mut self) {
+        self.policy_ends
+            .after_reboot(Duration::from_nanos(self.lease_until_ns));
+        if let Some(texts) = &mut self.flow_policies {
+            texts.retain(|text| !is_ending_permit(text));
+        }
+    }
 }
 
 const VERSION: u32 = 1;
@@ -168,12 +203,16 @@ impl SavedStateFile {
         drop(file.lock_shared());
         let text = io::read_to_string(file)?;
 
-        let written: Written = toml::from_str(&text).map_err(malformed)?;
+        let mut written: Written = toml::from_str(&text).map_err(malformed)?;
         if written.version != VERSION {
             return Err(malformed("another version's"));
         }
         // An unreadable boot id would not distinguish one boot of the machine from another.
         let same_run = !self.boot_id.is_empty() && written.boot_id == self.boot_id;
+        if !same_run {
+            written.end_temporary_permits();
+        }
+
         let until = Duration::from_nanos(written.lease_until_ns);
         let generation = written.generation.map(Generation::new).unwrap_or_default();
         let containments = written
@@ -185,36 +224,28 @@ impl SavedStateFile {
         Ok(Some(SavedState {
             generation,
             until: (same_run && written.lease_until_ns > 0).then_some(until),
+            had_lease: written.lease_until_ns > 0 || written.had_earlier_lease,
             group: written.group,
             containments: containments.collect::<Result<_, _>>()?,
             policies: written.flow_policies.map(Into::into),
+            policy_ends: written.policy_ends,
             former: former.collect::<Result<_, _>>()?,
         }))
     }
 
-    /// Saves the lease and the containment. If the file cannot be written, it is removed: outdated
-    /// orders must not survive this call.
+    /// Saves the lease and the containment.
     ///
     /// # Errors
-    /// The disk's, when what stood there before could not even be removed.
+    /// The disk's. The former file stays then, so that devices are served after a restart, and no
+    /// order that it lacks may be acknowledged.
     pub fn save(&self, saved: &SavedState) -> io::Result<()> {
-        let Err(error) = self.write(saved) else {
-            return Ok(());
-        };
-        tracing::warn!(%error, "containment state not saved; a restart needs the KMS");
-        let nothing_there = [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory];
-        match std::fs::remove_file(&self.path) {
-            Err(error) if !nothing_there.contains(&error.kind()) => Err(error),
-            Ok(()) | Err(_) => Ok(()),
-        }
-    }
-
-    fn write(&self, saved: &SavedState) -> io::Result<()> {
         let written = Written {
             version: VERSION,
             generation: (saved.generation > Generation::FIRST).then(|| saved.generation.number()),
             boot_id: self.boot_id.clone(),
             lease_until_ns: saved.until.map_or(0, nanoseconds),
+            had_earlier_lease: saved.had_lease && saved.until.is_none(),
+            policy_ends: saved.policy_ends.clone(),
             group: saved.group.clone(),
             flow_policies: saved.policies.as_ref().map(|texts| texts.to_vec()),
             former_incarnations: saved.former.iter().map(ToString::to_string).collect(),
@@ -270,6 +301,10 @@ fn device((id, containment): &(DeviceId, ContainmentState)) -> Device {
         services: containment.services.clone(),
         allowance_s: containment.allowance.as_secs(),
         gateway: containment.gateway.clone(),
+        criticality: Some(containment.criticality)
+            .filter(|it| *it != Criticality::Unknown)
+            .map(|it| it.as_str().to_owned()),
+        is_plain_text_ended: containment.is_plain_text_ended,
     }
 }
 
@@ -284,6 +319,11 @@ fn containment(generation: Generation, device: Device) -> io::Result<(DeviceId, 
         allowance: Duration::from_secs(device.allowance_s),
         settled: false,
         gateway: device.gateway,
+        criticality: device
+            .criticality
+            .and_then(|it| it.parse().ok())
+            .unwrap_or_default(),
+        is_plain_text_ended: device.is_plain_text_ended,
     };
     Ok((id, containment))
 }

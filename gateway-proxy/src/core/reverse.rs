@@ -152,7 +152,7 @@ pub(super) async fn serve_offer(
                 return over.map(drop);
             }
         };
-        if certificate.is_expired(sys::clock::wall_ms()) {
+        if shared.admission.devices.is_too_old(certificate, &device) {
             // The edge has made others, under the renewed certificate.
             tunnel.close();
             find_another(shared, request, drain);

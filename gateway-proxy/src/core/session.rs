@@ -225,7 +225,7 @@ fn admit(
 
     // A tunnel can outlive its certificate, so expiry is checked for each new flow. Flows that are
     // open already continue.
-    if certificate.is_expired(sys::clock::wall_ms()) {
+    if shared.admission.devices.is_too_old(certificate, &device) {
         return Err(RejectReason::CertificateExpired);
     }
 

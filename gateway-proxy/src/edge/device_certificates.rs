@@ -22,7 +22,7 @@ use futures::future::join_all;
 use futures::{StreamExt, stream};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, IssuedCertificate};
-use net::identity::{CertificateInfo, Identity, IdentityDir, Lineage};
+use net::identity::{CertificateInfo, Identity, IdentityDir, Lineage, SpiffeId};
 use net::tls::{ALPN_TUNNEL, ExpectedPeer, client_config};
 use rustls::ClientConfig;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -50,6 +50,7 @@ struct DeviceCertificate {
     /// next configuration has the same lock.
     writing: Arc<tokio::sync::Mutex<()>>,
     cores: ExpectedPeer,
+    device_table: DeviceTable,
     /// One for each core the device reaches: its identity is part of the TLS configuration.
     by_core: BTreeMap<GatewayId, Credentials>,
     identity: Mutex<Option<Identity>>,
@@ -58,6 +59,8 @@ struct DeviceCertificate {
     revoked: AtomicBool,
     /// It has no certificate, and the start of the edge does not wait for one.
     is_without: AtomicBool,
+    /// The incarnation of this gateway that the certificate in use names; 0 for none.
+    issued_to: AtomicU32,
     /// How many incarnations had ended when its certificate was last compared with them.
     compared_at: AtomicU64,
     /// The newest generation of the cluster that is taken to know the certificate's key; 0 before
@@ -70,6 +73,7 @@ struct DeviceCertificate {
 pub(super) struct LoadingCertificates<'a> {
     state_dir: &'a Path,
     cores: &'a ExpectedPeer,
+    device_table: &'a DeviceTable,
     before: BTreeMap<&'a DeviceId, &'a DeviceCertificate>,
     devices: BTreeMap<DeviceId, DeviceCertificate>,
 }
@@ -80,9 +84,10 @@ impl LoadingCertificates<'_> {
         let before = self.before.get(device);
         let state_dir = self.state_dir;
         let cores = self.cores;
+        let device_table = self.device_table;
         let new = || DeviceCertificate {
             writing: before.map(|it| Arc::clone(&it.writing)).unwrap_or_default(),
-            ..DeviceCertificate::new(state_dir, cores, device)
+            ..DeviceCertificate::new(state_dir, cores, device_table, device)
         };
         let store = self.devices.entry(device.clone()).or_insert_with(new);
         let known = || before.and_then(|it| it.by_core.get(core_id)).cloned();
@@ -131,12 +136,14 @@ impl DeviceCertificates {
     pub(super) fn opening<'a>(
         state_dir: &'a Path,
         cores: &'a ExpectedPeer,
+        device_table: &'a DeviceTable,
         before: &'a Self,
     ) -> LoadingCertificates<'a> {
         let before = before.0.iter().map(|store| (&store.device, store));
         LoadingCertificates {
             state_dir,
             cores,
+            device_table,
             before: before.collect(),
             devices: BTreeMap::new(),
         }
@@ -252,9 +259,19 @@ fn dir_of(state_dir: &Path, device: &DeviceId) -> IdentityDir {
     IdentityDir::new(state_dir.join("devices").join(device.as_str()))
 }
 
+/// The incarnation of the gateway that has this key; 0 if the certificate names none.
+fn gateway_incarnation(identity: &Identity) -> u32 {
+    let lineage = Lineage::read(identity.certificate()).ok();
+    lineage
+        .as_ref()
+        .and_then(Lineage::gateway)
+        .map_or(0, |it| it.number)
+}
+
 /// The containment of devices, seen from this edge.
 struct Here {
     gateway: String,
+    incarnation: u32,
     device_table: DeviceTable,
 }
 
@@ -262,6 +279,7 @@ impl Here {
     fn new(client: &Client, device_table: &DeviceTable) -> Self {
         Self {
             gateway: client.id().id().to_owned(),
+            incarnation: gateway_incarnation(&client.identity()),
             device_table: device_table.clone(),
         }
     }
@@ -298,12 +316,21 @@ async fn renew_when_due<F: Future<Output = ()>>(
 }
 
 impl DeviceCertificate {
-    fn new(state_dir: &Path, cores: &ExpectedPeer, device: &DeviceId) -> Self {
+    fn new(
+        state_dir: &Path,
+        cores: &ExpectedPeer,
+        device_table: &DeviceTable,
+        device: &DeviceId,
+    ) -> Self {
+        let (table, id) = (device_table.clone(), device.clone());
+        let has_no_limit = move |_core: &SpiffeId| table.has_no_limit(&id);
+
         Self {
             device: device.clone(),
             dir: dir_of(state_dir, device),
             writing: Arc::default(),
-            cores: cores.clone(),
+            cores: cores.clone().also_expired_if(has_no_limit),
+            device_table: device_table.clone(),
             by_core: BTreeMap::new(),
             identity: Mutex::default(),
             age: Mutex::new(Age {
@@ -312,6 +339,7 @@ impl DeviceCertificate {
             }),
             revoked: AtomicBool::new(false),
             is_without: AtomicBool::new(false),
+            issued_to: AtomicU32::new(0),
             compared_at: AtomicU64::new(0),
             known_in: AtomicU32::new(0),
             is_reported: AtomicBool::new(false),
@@ -438,6 +466,8 @@ impl DeviceCertificate {
             credentials.replace(Arc::new(tls));
         }
         report::tunnel_certificate(&self.device, identity.certificate());
+        self.issued_to
+            .store(gateway_incarnation(identity), Ordering::Relaxed);
         let in_use = self.identity.lock();
         *in_use.unwrap_or_else(PoisonError::into_inner) = Some(identity.clone());
     }
@@ -495,9 +525,10 @@ impl DeviceCertificate {
         Some(identity.as_ref()?.facts().clone())
     }
 
+    /// Whether it has a certificate, and its dates are no obstacle.
     fn is_valid(&self) -> bool {
-        let now_ms = sys::clock::wall_ms();
-        self.facts().is_some_and(|facts| !facts.is_expired(now_ms))
+        let is_too_old = |facts| self.device_table.is_too_old(&facts, &self.device);
+        !self.facts().is_none_or(is_too_old)
     }
 
     /// Whether no certificate has to be requested: a device that is revoked, or that belongs to
@@ -553,6 +584,10 @@ impl DeviceCertificate {
         let is_former = self.known_in.load(Ordering::Relaxed)
             < here.device_table.generation().number()
             && here.is_active(&self.device);
-        (is_old || is_former || self.is_without.load(Ordering::Relaxed)) && self.may_request(here)
+        // This gateway has joined again, so cores will refuse the certificate within an hour.
+        let is_replaced = (1..here.incarnation).contains(&self.issued_to.load(Ordering::Relaxed));
+
+        let is_without = self.is_without.load(Ordering::Relaxed);
+        (is_old || is_former || is_replaced || is_without) && self.may_request(here)
     }
 }

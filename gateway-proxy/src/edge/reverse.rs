@@ -273,7 +273,11 @@ impl OfferedTunnel {
     ) -> Result<AdmittedFlow, RejectReason> {
         let route = &self.reverse.route;
         let admission = &self.shared.admission;
-        check(route, core, &opened.open)?;
+        // A tunnel can outlive the core's certificate.
+        if admission.devices.is_too_old(core, &route.device) {
+            return Err(RejectReason::CertificateExpired);
+        }
+        check(route, &opened.open)?;
         let admitted = admission.admit(&route.device, &route.service, route.protocol, || Ok(()));
         let (admitted, ()) = admitted?;
         opened.tunnel.admit(&admitted.guard)?;
@@ -345,12 +349,9 @@ fn tunnel_is_reset(tunnel: &Tunnel) -> bool {
     sys::tcp::progress(&**tunnel.tcp()).is_ok_and(|progress| progress.peer_ended)
 }
 
-/// Whose flow it is, and where it may go, says the route. The core's certificate must still be
-/// valid at every OPEN.
-fn check(route: &ReverseRoute, core: &CertificateInfo, open: &Open) -> Result<(), RejectReason> {
-    if core.is_expired(sys::clock::wall_ms()) {
-        Err(RejectReason::CertificateExpired)
-    } else if open.service != route.service {
+/// Whose flow it is, and where it may go, says the route.
+fn check(route: &ReverseRoute, open: &Open) -> Result<(), RejectReason> {
+    if open.service != route.service {
         Err(RejectReason::ServiceUnknown)
     } else if open.protocol != route.protocol {
         Err(RejectReason::Denied)

@@ -13,6 +13,7 @@ use super::device_certificates::DeviceCertificates;
 use super::pool::CoreConnector;
 use super::tls_profiles::TlsProfiles;
 use super::{ReverseContext, RouteContext};
+use crate::admission::DeviceTable;
 use crate::config::{Core, EdgeConfig};
 use crate::socket::tls::files::FilesError;
 use crate::timeouts::Timeouts;
@@ -35,8 +36,15 @@ impl EdgeRoutes {
     ///
     /// An unusable certificate counts as none: its own device waits for the KMS, and no other.
     #[must_use]
-    pub fn open(state_dir: &Path, cores: &ExpectedPeer, edge: &EdgeConfig, before: &Self) -> Self {
-        let mut devices = DeviceCertificates::opening(state_dir, cores, &before.devices);
+    pub fn open(
+        state_dir: &Path,
+        cores: &ExpectedPeer,
+        device_table: &DeviceTable,
+        edge: &EdgeConfig,
+        before: &Self,
+    ) -> Self {
+        let mut devices =
+            DeviceCertificates::opening(state_dir, cores, device_table, &before.devices);
         let known = before.connectors.iter();
         let known =
             known.map(|((core, _), connector)| (core.clone(), Arc::clone(connector.health())));
@@ -134,7 +142,7 @@ mod tests {
             panic!("it is an edge");
         };
         let cores = ExpectedPeer::of("ward.test", &[Role::Gateway]);
-        EdgeRoutes::open(state_dir, &cores, &edge, before)
+        EdgeRoutes::open(state_dir, &cores, &DeviceTable::default(), &edge, before)
     }
 
     const ROUTES: &str = r#"

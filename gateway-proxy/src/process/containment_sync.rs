@@ -9,6 +9,7 @@
 mod orders;
 mod port;
 mod restore;
+mod state_writer;
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -27,15 +28,15 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use self::port::PortSync;
+use self::state_writer::StateWriter;
 use super::answer_files::AnswerFiles;
 use super::draining::DrainingProcesses;
 use super::{kms_fault, spawn_owned};
-use crate::admission::{DeviceTable, OrderId, PendingLease, SavedState, SavedStateFile};
+use crate::admission::{DeviceTable, OrderId, PendingLease, PolicyEnds, SavedStateFile};
 use crate::config::{Config, RoleConfig};
 use crate::firewall::{GapLog, WatchedFile};
 use crate::limits::{
-    ACKNOWLEDGEMENTS_MAX, HEALTH_INTERVAL, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SAVE_INTERVAL,
-    LEASE_SWEEP_INTERVAL, SAVE_PAUSE_MAX, SAVE_PAUSE_PER_DEVICE,
+    ACKNOWLEDGEMENTS_MAX, HEALTH_INTERVAL, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SWEEP_INTERVAL,
 };
 use crate::process::health::Health;
 use crate::telemetry;
@@ -58,6 +59,8 @@ struct SyncTasks {
     /// The first lease was requested, with whatever result.
     lease_requested: Notify,
     known: watch::Sender<bool>,
+    /// A request for a lease has failed, and devices are served on the last known state.
+    offline: watch::Sender<bool>,
     /// Whether this process reports the gateway's condition with its leases. During an upgrade two
     /// processes renew them, and only one reports.
     reports_condition: AtomicBool,
@@ -65,14 +68,6 @@ struct SyncTasks {
     /// both are of one generation.
     replacing: Mutex<()>,
     port: PortSync,
-}
-
-/// Writes the file, one write at a time.
-struct StateWriter {
-    store: SavedStateFile,
-    served: ArcSwap<HashSet<DeviceId>>,
-    device_table: DeviceTable,
-    changed: Notify,
 }
 
 impl ContainmentSync {
@@ -84,6 +79,7 @@ impl ContainmentSync {
             served: ArcSwap::from_pointee(served(config)),
             device_table: device_table.clone(),
             changed: Notify::new(),
+            has_taken_lease: AtomicBool::new(false),
         });
         let follower = Arc::new(SyncTasks {
             id: config.id.clone(),
@@ -95,6 +91,7 @@ impl ContainmentSync {
             state_writer: Arc::clone(&state_writer),
             lease_requested: Notify::new(),
             known: watch::Sender::new(false),
+            offline: watch::Sender::new(false),
             reports_condition: AtomicBool::new(false),
             replacing: Mutex::default(),
             port: PortSync::new(config, client),
@@ -174,6 +171,7 @@ impl ContainmentSync {
             .store(true, Ordering::Relaxed);
         let follower = Arc::clone(&self.follower);
         let state_writer = Arc::clone(&self.state_writer);
+        let health = self.health().clone();
 
         // A new run also after a failed handover: the former one would count as a second host.
         let run = Arc::new(self.follower.client.begin_run());
@@ -186,7 +184,7 @@ impl ContainmentSync {
             spawn_owned("acknowledgements", acknowledging),
             spawn_owned("port", async move { tasks.port.run().await }),
             spawn_owned("containment keeper", async move {
-                state_writer.save_loop().await
+                state_writer.save_loop(&health).await
             }),
         ]
     }
@@ -203,6 +201,12 @@ impl ContainmentSync {
         let mut known = self.follower.known.subscribe();
         // The sender belongs to this gateway: when it is dropped, so is the caller.
         async move { drop(known.wait_for(|known| *known).await) }
+    }
+
+    /// Returns when the KMS has failed, and devices are served without it.
+    pub(super) fn offline(&self) -> impl Future<Output = ()> + use<> {
+        let mut offline = self.follower.offline.subscribe();
+        async move { drop(offline.wait_for(|offline| *offline).await) }
     }
 }
 
@@ -232,6 +236,7 @@ impl SyncTasks {
                     telemetry::lease_requested("failed");
                     self.health.record_lease_request(Some(&error));
                     kms_fault("no lease granted", &error);
+                    self.serve_offline();
                     KMS_RETRY_INTERVAL
                 }
             };
@@ -248,9 +253,29 @@ impl SyncTasks {
         }
     }
 
+    /// The KMS has nothing newer, so a start waits for it no longer if any device can do without.
+    fn serve_offline(&self) {
+        let table = &self.device_table;
+        table.lease().resume_now();
+
+        let served = self.state_writer.served.load();
+        if table.lease().was_granted() && served.iter().any(|it| table.has_no_limit(it)) {
+            self.known.send_replace(true);
+            self.offline.send_replace(true);
+        }
+    }
+
     /// Notes that a lease was taken into use.
     fn taken(&self, taken: bool) {
-        if taken && !self.known.send_replace(true) {
+        if !taken {
+            return;
+        }
+        self.known.send_replace(true);
+        if !self
+            .state_writer
+            .has_taken_lease
+            .swap(true, Ordering::Relaxed)
+        {
             // The first one is saved at once: a gateway that is killed continues with it.
             self.state_writer.changed.notify_one();
         }
@@ -300,51 +325,6 @@ impl SyncTasks {
                 false
             }
         }
-    }
-}
-
-impl StateWriter {
-    /// Writes what has changed, and from time to time how far the lease has come.
-    async fn save_loop(self: &Arc<Self>) {
-        let mut tick = interval(LEASE_SAVE_INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut last = SavedState::default();
-        loop {
-            tokio::select! {
-                () = self.changed.notified() => {}
-                _ = tick.tick() => {}
-            }
-            let (now, others) = SavedState::of(&self.device_table, &self.served.load());
-            let devices = u32::try_from(now.containments.len() + others.len()).unwrap_or(u32::MAX);
-            self.device_table.mark_saved(&others);
-            if now.must_replace(&last, sys::clock::boottime()) && self.write(&now).await {
-                last = now;
-            }
-            // Each pass covers all devices, so a burst of orders would keep a core busy. Their
-            // flows are cut meanwhile; only the acknowledgements wait.
-            sleep((SAVE_PAUSE_PER_DEVICE * devices).min(SAVE_PAUSE_MAX)).await;
-        }
-    }
-
-    async fn write(self: &Arc<Self>, now: &SavedState) -> bool {
-        let state_writer = Arc::clone(self);
-        let saved = now.clone();
-        let write = move || state_writer.store.save(&saved);
-        match tokio::task::spawn_blocking(write).await {
-            Ok(Ok(())) => {
-                self.device_table.mark_saved(&now.containments);
-                return true;
-            }
-            Ok(Err(error)) => {
-                tracing::error!(%error, "old containment order could not be removed from disk; \
-                    the new one is acknowledged once it can be, so free space or repair the file \
-                    system");
-            }
-            Err(error) => tracing::error!(%error, "containment state not saved"),
-        }
-        sleep(KMS_RETRY_INTERVAL).await;
-        self.changed.notify_one();
-        false
     }
 }
 
@@ -416,8 +396,8 @@ fn served(config: &Config) -> HashSet<DeviceId> {
 
 /// Holds flows to these policies, or to the former ones where this version cannot decide with them.
 /// Returns whether anything has changed.
-fn apply_policies(device_table: &DeviceTable, policies: Arc<[String]>) -> bool {
-    let taken = device_table.set_policies(policies);
+fn apply_policies(device_table: &DeviceTable, policies: Arc<[String]>, ends: &PolicyEnds) -> bool {
+    let taken = device_table.set_policies_with_ends(policies, ends);
     telemetry::policies_applied(taken.is_ok());
     taken.unwrap_or_else(|error| {
         let error = common::error::with_causes(&error);

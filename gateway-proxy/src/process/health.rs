@@ -14,6 +14,7 @@ mod progress;
 mod stores;
 #[cfg(test)]
 mod tests;
+mod time_left;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,6 +70,8 @@ struct Shared {
     required_rules: ArcSwap<RequiredRules>,
     archive: ArcSwapOption<SegmentFolder>,
     state_fault: ArcSwapOption<String>,
+    /// Why the orders could not be saved at the last attempt.
+    save_failure: ArcSwapOption<String>,
     archive_without_store: AtomicBool,
     devices_without_payloads: ArcSwap<Vec<String>>,
     data_keys: ArcSwapOption<KmsDataKeys>,
@@ -114,6 +117,7 @@ impl Health {
             required_rules: ArcSwap::default(),
             archive: ArcSwapOption::empty(),
             state_fault: ArcSwapOption::empty(),
+            save_failure: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
             devices_without_payloads: ArcSwap::default(),
             data_keys: ArcSwapOption::empty(),
@@ -134,6 +138,10 @@ impl Health {
 
     pub(crate) fn routed_devices(&self) -> Arc<HashSet<DeviceId>> {
         self.0.devices.load_full()
+    }
+
+    pub(crate) fn unrouted_devices(&self) -> Arc<HashSet<DeviceId>> {
+        self.0.unrouted.load_full()
     }
 
     /// The settings name these devices now.
@@ -338,32 +346,6 @@ impl Health {
         }
         // Checked again: a route whose address has just returned must not be reported as failed.
         self.0.addresses.load().lost().routes
-    }
-
-    /// How long the devices that are served can connect without another answer of the KMS.
-    fn time_left(&self) -> Option<TimeLeft> {
-        let table = &self.0.device_table;
-        let now = sys::clock::boottime();
-        let lease_end = table.lease().until()?;
-        let devices = self.0.devices.load();
-        let edge = self.0.edge_routes.load();
-        let served = devices
-            .iter()
-            .filter(|device| matches!(table.leave(device), Leave::Given));
-        let left = served.filter_map(|device| {
-            let end = lease_end.saturating_add(table.containment(device)?.allowance);
-            let certified = edge.devices.valid_for(device).unwrap_or(Duration::MAX);
-            Some((end.saturating_sub(now).min(certified).as_secs(), device))
-        });
-        let left: Vec<_> = left.collect();
-        let first = left.iter().min()?;
-        let last = left.iter().max()?;
-        Some(TimeLeft {
-            devices: left.len(),
-            first_device: first.1.to_string(),
-            first_s: first.0,
-            last_s: last.0,
-        })
     }
 
     /// Why a device that has a route here cannot connect yet, and what to do.

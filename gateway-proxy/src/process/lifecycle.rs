@@ -184,7 +184,7 @@ impl GatewayProcess {
     /// Takes orders until it is to stop, then drains.
     pub(super) async fn run(mut self, stop: impl Future<Output = Stopped>) -> Result<(), Error> {
         let mut stop = pin!(stop);
-        let mut prepared = pin!(self.gateway.prepared());
+        let mut prepared = pin!(self.gateway.started());
         let mut is_prepared = false;
         let mut hangup = signal(SignalKind::hangup())
             .map_err(|error| internal("SIGHUP cannot be handled", error))?;

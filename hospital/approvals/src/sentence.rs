@@ -68,6 +68,7 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
             _ => "change the certificate authority",
         },
         ("SetArchiveFormat", _) => "switch archives to a format that older programs cannot read",
+        ("SetDefaultAllowance", _) => "set for how long devices are served without the cluster",
         ("CreateJoinToken", _) => "invite into the cluster",
         ("SetOperatorEnd", _) => "change when keys of people end",
         ("SetLoginProvider", _) => "set the provider for single sign-on",

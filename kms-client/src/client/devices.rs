@@ -8,10 +8,12 @@ use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
 use super::Client;
+use super::offline_allowance::whole_seconds;
 use crate::limits::{CONTAINMENT_WAIT_MAX, PAGE_SIZE};
 use crate::model::{
-    ContainLevel, ContainOrder, ContainmentDetail, ContainmentReport, Device, Inventory, NewDevice,
-    detail_from_wire, device_from_wire, inventory_to_wire, level_to_wire, statements_from_wire,
+    ContainLevel, ContainOrder, ContainmentDetail, ContainmentReport, Device, DeviceTraits,
+    Inventory, NewDevice, detail_from_wire, device_from_wire, inventory_to_wire, level_to_wire,
+    statements_from_wire, traits_from_wire,
 };
 
 impl Client {
@@ -133,6 +135,18 @@ impl Client {
     ///
     /// Only those of every verb: no node answered before the deadline.
     pub async fn list_devices(&self) -> Result<Vec<Device>, Error> {
+        let devices = self.device_pages(false).await?;
+        Ok(devices.into_iter().map(|(device, _)| device).collect())
+    }
+
+    /// As [`Client::list_devices`], with what only gateways get, and only from nodes since 0.5.0.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn list_devices_with_traits(
+        &self,
+    ) -> Result<Vec<(Device, Option<DeviceTraits>)>, Error> {
         self.device_pages(false).await
     }
 
@@ -142,14 +156,18 @@ impl Client {
     ///
     /// As [`Client::list_devices`].
     pub async fn list_contained_devices(&self) -> Result<Vec<Device>, Error> {
-        let mut devices = self.device_pages(true).await?;
+        let devices = self.device_pages(true).await?;
+        let mut devices: Vec<_> = devices.into_iter().map(|(device, _)| device).collect();
 
         // Older nodes list all devices.
         devices.retain(|device| device.containment.level >= ContainLevel::Restrict);
         Ok(devices)
     }
 
-    async fn device_pages(&self, only_contained: bool) -> Result<Vec<Device>, Error> {
+    async fn device_pages(
+        &self,
+        only_contained: bool,
+    ) -> Result<Vec<(Device, Option<DeviceTraits>)>, Error> {
         let mut devices = Vec::new();
         let mut page_token = String::new();
         loop {
@@ -161,7 +179,8 @@ impl Client {
             });
             let page = page.await?;
             for device in page.devices {
-                devices.push(device_from_wire(Some(device))?);
+                let traits = device.traits.map(traits_from_wire);
+                devices.push((device_from_wire(Some(device))?, traits));
             }
             if page.next_page_token.is_empty() {
                 return Ok(devices);
@@ -293,26 +312,6 @@ impl Client {
         device_from_wire(self.call(request).await?.device)
     }
 
-    /// Sets for how long gateways that cannot reach the KMS keep forwarding for a device: whole
-    /// seconds, at most 24 hours. An operator verb.
-    ///
-    /// # Errors
-    ///
-    /// `DEVICE_NOT_FOUND`, `DEVICE_REVOKED`, `INVALID_ARGUMENT` beyond 24 hours, `CONFLICT` while
-    /// an order is pending.
-    pub async fn set_offline_allowance(
-        &self,
-        device_id: &str,
-        allowance: Duration,
-    ) -> Result<Device, Error> {
-        let request = admin::SetOfflineAllowanceRequest {
-            device_id: device_id.into(),
-            offline_allowance_s: whole_seconds(allowance),
-            write: None,
-        };
-        device_from_wire(self.call(request).await?.device)
-    }
-
     /// Describes how far the containment order in force for a device is carried out; waits for its
     /// completion, at most `wait` and at most a second. An operator verb.
     ///
@@ -347,11 +346,6 @@ impl Client {
         let response = self.call(request).await?;
         statements_from_wire(response.device, response.progress)
     }
-}
-
-/// What is too long for the message is too long for the verb, which refuses it.
-fn whole_seconds(time: Duration) -> u32 {
-    u32::try_from(time.as_secs()).unwrap_or(u32::MAX)
 }
 
 fn wait_ms(wait: Duration) -> u32 {

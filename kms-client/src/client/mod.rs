@@ -32,6 +32,7 @@ mod key_stream;
 mod keys;
 mod logins;
 mod nodes;
+mod offline_allowance;
 mod pace;
 mod policies;
 mod ports;

@@ -20,7 +20,9 @@ use super::generation::request_in;
 use super::nodes::{Route, Target};
 use super::pace::Pace;
 use crate::limits::{ATTEMPT_MAX, FAULT_LINE_PERIOD};
-use crate::model::{WatchEvent, event_from_wire, former_from_wire};
+use crate::model::{
+    WatchDetails, WatchEvent, details_from_wire, event_from_wire, former_from_wire,
+};
 
 /// Yields changes of keys and devices as they are applied. Made by [`Client::watch`].
 pub struct Watch {
@@ -28,6 +30,8 @@ pub struct Watch {
     state: State,
     backoff: Backoff,
 }
+
+type Received = (WatchEvent, WatchDetails);
 
 enum State {
     /// Stored across calls, so that a caller that gives up waiting does not start it over.
@@ -79,6 +83,11 @@ impl Watch {
     /// Waits for the next event, however long the cluster is unreachable. May be dropped and called
     /// again without losing an event.
     pub async fn next(&mut self) -> WatchEvent {
+        self.next_with_details().await.0
+    }
+
+    /// As [`Self::next`], with what only gateways get.
+    pub async fn next_with_details(&mut self) -> (WatchEvent, WatchDetails) {
         loop {
             match self.step().await {
                 Ok(Some(event)) => {
@@ -98,7 +107,7 @@ impl Watch {
         }
     }
 
-    async fn step(&mut self) -> Result<Option<WatchEvent>, Error> {
+    async fn step(&mut self) -> Result<Option<Received>, Error> {
         match &mut self.state {
             State::Opening(opening) => {
                 self.state = State::Open(Box::new(opening.await?));
@@ -123,7 +132,7 @@ impl Watch {
 }
 
 impl Client {
-    fn receive(&self, open: &Open, event: v1::WatchEvent) -> Result<WatchEvent, Error> {
+    fn receive(&self, open: &Open, event: v1::WatchEvent) -> Result<Received, Error> {
         let inner = &self.inner;
         let index = event.applied_index;
         let accepted = inner.generation.accept(index);
@@ -133,7 +142,8 @@ impl Client {
         self.observe_index(index);
         let ended = former_from_wire(&event)?;
         inner.ended.record(Generation::of_index(index), &ended);
-        event_from_wire(event)
+        let details = details_from_wire(&event);
+        Ok((event_from_wire(event)?, details))
     }
 
     fn lost(&self, open: &Open, why: &str) -> Error {

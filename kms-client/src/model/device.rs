@@ -46,7 +46,8 @@ pub struct NewDevice {
     /// The edge gateway that serves it; `None` means any.
     pub gateway: Option<String>,
     /// For how long a gateway that cannot reach the KMS serves it, in whole seconds and at most
-    /// 24 hours; `None` means an hour.
+    /// 24 hours, or [`NO_OFFLINE_LIMIT`](super::NO_OFFLINE_LIMIT). `None` means the cluster's
+    /// default.
     pub offline_allowance: Option<Duration>,
 }
 
@@ -90,11 +91,18 @@ pub struct Device {
     pub revision: u64,
     /// How far it is contained.
     pub containment: Containment,
-    /// For how long a gateway that cannot reach the KMS serves it.
+    /// For how long a gateway that cannot reach the KMS serves it, or
+    /// [`NO_OFFLINE_LIMIT`](super::NO_OFFLINE_LIMIT).
     pub offline_allowance: Duration,
 }
 
 impl Device {
+    /// Whether gateways that cannot reach the KMS stop serving it at some time.
+    #[must_use]
+    pub fn has_offline_limit(&self) -> bool {
+        self.offline_allowance < super::NO_OFFLINE_LIMIT
+    }
+
     /// Whether it is revoked because it was taken out of service.
     #[must_use]
     pub fn is_retired(&self) -> bool {
@@ -213,8 +221,8 @@ pub struct Containment {
     pub level: ContainLevel,
     /// At level restrict: the services that its flows may still reach.
     pub services: Vec<String>,
-    /// Grows by one with each order, release and change of the allowance; 0 before any. Gateways
-    /// acknowledge it.
+    /// Grows by one with each order, release, new offline limit and end of plain text; 0 before
+    /// any. Gateways acknowledge it.
     pub epoch: u64,
     /// When it was ordered, in milliseconds since 1970-01-01 UTC; 0 when there was none.
     pub ordered_ms: u64,
@@ -255,7 +263,7 @@ pub struct PendingGateway {
     /// The gateway's id.
     pub gateway_id: String,
     /// After this time it can no longer forward against the order, even if it never answers
-    /// again.
+    /// again. More than 49 days mean that there is no such time.
     pub remaining: Duration,
 }
 
@@ -269,7 +277,7 @@ pub struct ContainmentReport {
 }
 
 impl ContainmentReport {
-    /// Whether every gateway has acknowledged, or can no longer forward for the device
+    /// Whether on each path a gateway has acknowledged, or can no longer forward for the device
     /// against the order.
     #[must_use]
     pub fn is_complete(&self) -> bool {

@@ -14,6 +14,7 @@ mod data_key;
 mod decision;
 mod destruction;
 mod device;
+mod device_traits;
 mod document;
 mod edge_groups;
 mod gateway_health;
@@ -69,10 +70,12 @@ pub use cluster::{
 pub(crate) use cluster::{cluster_report_from_wire, status_from_wire};
 pub use common::archive_read::{ArchiveRead, Purpose};
 pub use common::case_id::case_label;
+pub use common::criticality::Criticality;
 pub use common::decision::{Decision, DecisionOutcome};
 pub use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use common::error::Error;
 pub use common::key_protection::KeyProtection;
+pub use common::offline_allowance::NO_LIMIT as NO_OFFLINE_LIMIT;
 pub use common::operator_role::OperatorRole;
 use common::reason::Reason;
 pub use common::secret::{CharacterClass, HiddenCause, PasswordRules, SECRET_BYTES_MAX};
@@ -92,6 +95,8 @@ pub use device::{
     Inventory, Lease, NewDevice, PendingGateway,
 };
 pub(crate) use device::{device_from_wire, inventory_to_wire, level_to_wire};
+pub use device_traits::DeviceTraits;
+pub(crate) use device_traits::traits_from_wire;
 pub use document::{Absence, Absences, CollectorAction, CollectorEndpoint, Document};
 pub use edge_groups::EdgeGroups;
 use envelope::context::{EncryptionContext, reserved};
@@ -144,8 +149,8 @@ pub(crate) use secret::{custom_metadata_from_wire, secret_metadata_from_wire};
 pub use security::{Administrator, SecurityReview, SecurityWarning};
 pub use signature::Mac;
 use ward_proto::v1;
-pub use watch::{KeyChange, WatchEvent, WatchEventKind};
-pub(crate) use watch::{event_from_wire, former_from_wire};
+pub use watch::{KeyChange, WatchDetails, WatchEvent, WatchEventKind};
+pub(crate) use watch::{details_from_wire, event_from_wire, former_from_wire};
 
 /// The error for an answer that no node of this version would give.
 pub(crate) fn malformed_answer(what: &str) -> Error {

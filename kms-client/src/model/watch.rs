@@ -12,7 +12,7 @@ use super::device::{
     DeviceChange, containment_from_wire, state_from_wire as device_state_from_wire,
 };
 use super::key::{KeyState, state_from_wire};
-use super::{id_from_wire, malformed_answer};
+use super::{DeviceTraits, id_from_wire, malformed_answer, traits_from_wire};
 
 /// One event of a watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +23,16 @@ pub struct WatchEvent {
     pub kind: WatchEventKind,
     /// With a resync, and for gateways alone: the policies that decide flows now, in Cedar.
     pub flow_policies: Option<Arc<[String]>>,
+}
+
+/// What an event has for gateways alone. Nodes before 0.5.0 send none of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WatchDetails {
+    /// With the change of a device.
+    pub traits: Option<DeviceTraits>,
+    /// With policies on flows: the cluster's time, in milliseconds since 1970-01-01 UTC.
+    pub now_ms: Option<u64>,
 }
 
 /// What a watch event reports: a change, a heartbeat or a need to resync.
@@ -70,6 +80,21 @@ pub(crate) fn former_from_wire(event: &v1::WatchEvent) -> Result<Vec<Incarnation
         text.parse().map_err(|_| malformed_answer("incarnation"))
     };
     former.iter().map(read).collect()
+}
+
+pub(crate) fn details_from_wire(event: &v1::WatchEvent) -> WatchDetails {
+    let mut details = WatchDetails::default();
+    match &event.event {
+        Some(v1::watch_event::Event::DeviceChanged(change)) => {
+            details.traits = change.traits.map(traits_from_wire);
+        }
+        Some(v1::watch_event::Event::Resync(resync)) => {
+            let now_ms = resync.flow_policies.as_ref().map(|it| it.now_ms);
+            details.now_ms = now_ms.filter(|ms| *ms > 0);
+        }
+        Some(_) | None => {}
+    }
+    details
 }
 
 pub(crate) fn event_from_wire(event: v1::WatchEvent) -> Result<WatchEvent, Error> {

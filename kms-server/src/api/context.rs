@@ -30,7 +30,7 @@ use crate::api::retention::NodeRetention;
 use crate::api::secret_locks::SecretLocks;
 use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditRecord, BoundKey};
-use crate::containment::{Leases, Pending, PendingContainments};
+use crate::containment::{Leases, PendingContainments, Progress};
 use crate::crypto::CryptoEngine;
 use crate::limits::REQUEST_DEADLINE;
 use crate::policy;
@@ -161,17 +161,20 @@ impl NodeContext {
 impl NodeContext {
     /// The gateways that have not yet enforced the current order for a device. `term` was read
     /// before the state.
-    pub(crate) fn pending(&self, index: &Index, term: u64, device_id: &str) -> Vec<Pending> {
+    pub(crate) fn order_progress(&self, index: &Index, term: u64, device_id: &str) -> Progress {
         let now = sys::clock::monotonic();
-        let mut pending = self.waits.pending(index, term, device_id, now);
-        crate::containment::add_boxes(index, device_id, &mut pending);
-        pending
+        let mut progress = self.waits.progress(index, term, device_id, now);
+        crate::containment::add_boxes(index, device_id, &mut progress.pending);
+        progress
     }
 
-    /// The operators whose statements spare that order the wait for a former host.
-    pub(crate) fn stated_by(&self, index: &Index, term: u64, device_id: &str) -> Vec<String> {
-        let now = sys::clock::monotonic();
-        self.waits.stated_by(index, term, device_id, now)
+    /// The gateways whose former hosts are to be refused now, each with the last incarnation.
+    pub(crate) fn replaced_hosts(&self) -> Vec<(String, u32)> {
+        let term = self.replica.term();
+        self.replica.read(|index| {
+            let now = sys::clock::monotonic();
+            self.waits.replaced_hosts(index, term, now)
+        })
     }
 
     /// Revoked gateways whose leases have expired, so that they forward for no device any more.

@@ -3,22 +3,20 @@
 
 use common::case_id::RETIRED;
 use common::document::DocumentKind;
-use prost::Message;
 use serde::de::DeserializeOwned;
 use ward_proto::documents::v1::{Port, PortRules, Segment, SegmentEntry};
-use ward_proto::v1::{GetPortRulesRequest, GetPortRulesResponse, Inventory};
+use ward_proto::v1::{GetPortRulesRequest, GetPortRulesResponse};
 
 use crate::api::caller::Caller;
 use crate::api::context::NodeContext;
 use crate::api::convert;
+use crate::api::devices::criticality;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report::authorize_gateway;
 use crate::containment::{active_edges, port_key};
 use crate::policy::Action;
-use crate::state::{
-    ContainLevel, DeviceRecord, DocumentKey, DocumentRecord, Index, RecordPath, Role,
-};
+use crate::state::{ContainLevel, DocumentKey, DocumentRecord, Index, RecordPath, Role};
 
 /// A box calls it before it acknowledges an order. So it leaves no audit record, and needs only the
 /// permission for a lease.
@@ -54,7 +52,7 @@ pub(crate) async fn get(
         rules.is_enforced = true;
         rules.segment = open::<Segment>(node, &key)?.map(|it| part_for(it, &port.device));
         rules.is_left_out = !port.is_included
-            && (port.is_left_out || criticality(node, device)? != port.criticality);
+            && (port.is_left_out || criticality::declared(node, device)? != port.criticality);
         rules.is_restricted = order.level == ContainLevel::Restrict;
         rules.is_isolated = order.level >= ContainLevel::Isolate;
         rules.epoch = order.epoch;
@@ -119,13 +117,6 @@ fn open<T: DeserializeOwned>(node: &NodeContext, key: &DocumentKey) -> Result<Op
     let path = RecordPath::document(key);
     let body = node.crypto.open_record(&path, &stored.sealed)?;
     Ok(serde_json::from_slice(body.expose()).ok())
-}
-
-fn criticality(node: &NodeContext, device: &DeviceRecord) -> Result<String, ApiError> {
-    let path = RecordPath::device(&device.device_id, device.key_id);
-    let text = node.crypto.open_record(&path, &device.sealed)?;
-    let inventory = Inventory::decode(text.expose());
-    Ok(inventory.map(|it| it.criticality).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -132,7 +132,8 @@ services! {
         ReleaseDeviceRequest: Write = devices::containment::release;
         RevokeDeviceRequest:
             Write = devices::containment::revoke, then devices::containment::wait_revoked;
-        SetOfflineAllowanceRequest: Write = devices::containment::set_allowance;
+        SetOfflineAllowanceRequest: Write = devices::allowances::set;
+        SetDefaultAllowanceRequest: Write = devices::allowances::set_default;
         DescribeContainmentRequest: Read = devices::containment::describe;
     }
 
@@ -398,7 +399,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 137);
+        assert_eq!(paths.len(), 138);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

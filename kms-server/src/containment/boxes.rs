@@ -2,9 +2,9 @@
 //! such a box does not expire.
 
 use common::document::DocumentKind;
-use routes::BOX_WAIT;
+use routes::UNLIMITED_WAIT;
 
-use super::waits::Pending;
+use super::hosts::Pending;
 use crate::state::{ContainLevel, DocumentKey, IdentityState, Index, Role};
 
 /// Adds those that have not acknowledged the order, in place of a wait for their lease.
@@ -23,7 +23,7 @@ pub(crate) fn add_boxes(index: &Index, device_id: &str, pending: &mut Vec<Pendin
             pending.retain(|it| it.gateway_id != gateway_id);
             pending.push(Pending {
                 gateway_id,
-                remaining: BOX_WAIT,
+                remaining: UNLIMITED_WAIT,
             });
         }
     }
@@ -109,7 +109,7 @@ mod tests {
             }];
             add_boxes(&index, &device_id, &mut leased);
             assert_eq!(leased.len(), 1);
-            assert_eq!(leased[0].remaining == BOX_WAIT, boxes == 1);
+            assert_eq!(leased[0].remaining == UNLIMITED_WAIT, boxes == 1);
         }
     }
 }

@@ -10,7 +10,9 @@ use tokio::time::MissedTickBehavior;
 
 use crate::api::context::NodeContext;
 use crate::containment::SETTLE_INTERVAL;
-use crate::state::commands::{Command, ForgetGateway, SettleByStatement, SettleContainment};
+use crate::state::commands::{
+    Command, EndReplacedHosts, ForgetGateway, SettleAtOneEnd, SettleByStatement, SettleContainment,
+};
 use crate::state::{Change, Event, Proposal};
 
 /// Runs until the node drains.
@@ -79,6 +81,7 @@ impl ContainmentJob<'_> {
             self.check_order(&device_id).await;
         }
         self.forget_gateways().await;
+        self.end_replaced_hosts().await;
     }
 
     fn scan(&mut self) {
@@ -91,18 +94,16 @@ impl ContainmentJob<'_> {
 
     async fn check_order(&mut self, device_id: &str) {
         let term = self.node.replica.term();
-        let (order, complete, by) = self.node.replica.read(|index| {
-            let order = index.containment(device_id);
-            let pending = self.node.pending(index, term, device_id);
-            let by = self.node.stated_by(index, term, device_id);
-            (order, pending.is_empty(), by)
+        let (order, progress) = self.node.replica.read(|index| {
+            let progress = self.node.order_progress(index, term, device_id);
+            (index.containment(device_id), progress)
         });
         if order.is_settled() {
             self.unsettled.remove(device_id);
             return;
         }
         self.unsettled.insert(device_id.to_owned());
-        if !complete {
+        if !progress.pending.is_empty() {
             return;
         }
         let epoch = order.epoch;
@@ -110,7 +111,11 @@ impl ContainmentJob<'_> {
             device_id: device_id.to_owned(),
             epoch,
         };
-        let command = if by.is_empty() {
+        let by = progress.stated_by;
+        let command = if progress.rests_on_one_end {
+            let by = by.clone();
+            Command::SettleAtOneEnd(SettleAtOneEnd { order, by })
+        } else if by.is_empty() {
             Command::SettleContainment(order)
         } else {
             let by = by.clone();
@@ -148,6 +153,18 @@ impl ContainmentJob<'_> {
             });
             if self.propose(command).await {
                 tracing::info!(gateway_id, "a revoked gateway can no longer forward");
+            }
+        }
+    }
+
+    async fn end_replaced_hosts(&self) {
+        for (gateway_id, through) in self.node.replaced_hosts() {
+            let command = Command::EndReplacedHosts(EndReplacedHosts {
+                gateway_id: gateway_id.clone(),
+                through,
+            });
+            if self.propose(command).await {
+                tracing::info!(gateway_id, "a replaced host is refused from now on");
             }
         }
     }

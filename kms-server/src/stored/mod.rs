@@ -16,6 +16,7 @@ mod documents;
 mod forwarded;
 mod groups;
 mod logins;
+mod offline;
 mod operator_keys;
 mod raft;
 mod records;

@@ -67,6 +67,7 @@ fn record_ids_keep_their_bytes() {
         super::authorities::ids(),
         super::groups::ids(),
         super::runs::ids(),
+        super::offline::ids(),
         super::operator_keys::ids(),
         super::routes::ids(),
         super::documents::ids(),
@@ -111,6 +112,7 @@ fn records_keep_their_bytes() {
     records.extend(super::authorities::records());
     records.extend(super::groups::records());
     records.extend(super::runs::records());
+    records.extend(super::offline::records());
     records.extend(super::operator_keys::records());
     records.extend(super::routes::records());
     records.extend(super::documents::records());

@@ -12,6 +12,8 @@ pub mod backup_warning;
 pub mod case_id;
 pub mod confirmed_time;
 #[warn(missing_docs)]
+pub mod criticality;
+#[warn(missing_docs)]
 pub mod decision;
 pub mod disk;
 #[warn(missing_docs)]
@@ -31,6 +33,8 @@ pub mod local_time;
 #[warn(missing_docs)]
 pub mod login;
 pub mod networks;
+#[warn(missing_docs)]
+pub mod offline_allowance;
 #[warn(missing_docs)]
 pub mod operator_role;
 #[warn(missing_docs)]

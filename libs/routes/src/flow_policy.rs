@@ -206,6 +206,15 @@ pub fn permits_plaintext(policy: &Policy) -> bool {
     policy.effect() == Effect::Permit && is_about_plain(policy)
 }
 
+/// Whether this text permits flows only until a certain time. An order for plain text always does.
+#[must_use]
+pub fn is_ending_permit(text: &str) -> bool {
+    Policy::from_str(text).is_ok_and(|policy| {
+        let has_end = crate::flow_policy_end::read(text).is_some();
+        policy.effect() == Effect::Permit && (has_end || is_about_plain(&policy))
+    })
+}
+
 /// The name of [`permits_plaintext`] in the first release.
 #[doc(hidden)]
 #[must_use]

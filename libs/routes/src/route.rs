@@ -273,9 +273,10 @@ pub const LEDGER_DIVERGED: &str = "LEDGER_DIVERGED";
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 
-/// Stands for the wait without a limit for a box that filters its port. It is less than
-/// [`BYPASSED_WAIT`], since the box may still acknowledge the order at any moment.
-pub const BOX_WAIT: Duration = Duration::from_millis(u32::MAX as u64 - 1);
+/// Stands for a wait without a limit: for a box that filters its port, or for any gateway if the
+/// device has no offline allowance. It is less than [`BYPASSED_WAIT`], since the gateway may still
+/// acknowledge the order at any moment.
+pub const UNLIMITED_WAIT: Duration = Duration::from_millis(u32::MAX as u64 - 1);
 
 /// The rule names that are valid as keys of `Route::allow`.
 pub const ALLOW_RULES: [&str; 7] = [

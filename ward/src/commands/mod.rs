@@ -544,6 +544,9 @@ fn run_cluster(global: &GlobalOptions, verb: ClusterVerb) -> Result<(), Failure>
         ClusterVerb::ArchiveFormat(format) => {
             call_kms(global, cluster::archive_format::run(global, format))
         }
+        ClusterVerb::OfflineAllowance(allowance) => {
+            call_kms(global, cluster::offline_allowance::run(global, allowance))
+        }
         ClusterVerb::ConfirmGatewayOff(gateway) => {
             call_kms(global, gateway_revocation::confirm_off(global, &gateway))
         }

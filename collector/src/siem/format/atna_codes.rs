@@ -103,6 +103,7 @@ fn action_type(summary: &Summary) -> Option<Code> {
         | "ReleaseDevice"
         | "RevokeDevice"
         | "SetOfflineAllowance"
+        | "SetDefaultAllowance"
         | "EnableKey"
         | "DisableKey"
         | "EnableKeyVersion"

@@ -2,6 +2,7 @@
 //! acknowledged.
 
 mod observed;
+mod offline;
 mod policies;
 mod restore;
 
@@ -303,6 +304,8 @@ fn the_saved_state_is_read_back_and_nothing_else() {
         former: vec!["gateway/edge#1".parse().unwrap()],
         generation: Generation::FIRST,
         group: Some("edge-1".to_owned()),
+        had_lease: true,
+        policy_ends: PolicyEnds::default(),
     };
     store.save(&saved).unwrap();
     assert_eq!(store.load(), saved);
@@ -392,23 +395,4 @@ fn after_a_reboot_orders_count_and_the_lease_does_not() {
         std::fs::write(&path, damaged).unwrap();
         assert_eq!(store.load(), SavedState::default(), "{damaged}");
     }
-}
-
-#[test]
-fn a_state_file_that_cannot_be_updated_is_removed() {
-    let dir = tempfile::tempdir().unwrap();
-    let free = SavedState {
-        until: Some(Duration::from_secs(77)),
-        containments: vec![(device(), at(0, ContainLevel::None))],
-        ..SavedState::default()
-    };
-    std::fs::write(dir.path().join("file"), "no folder").unwrap();
-    let unwritable = SavedStateFile::new(&dir.path().join("file"));
-    assert!(unwritable.save(&free).is_ok(), "nothing old stands there");
-    let blocked = SavedStateFile::new(dir.path());
-    std::fs::create_dir(dir.path().join("containment.toml")).unwrap();
-    assert!(
-        blocked.save(&free).is_err(),
-        "what stands there is not ours to vouch for"
-    );
 }

@@ -47,7 +47,7 @@ fn device_in(dir: &Path) -> (DeviceCertificate, Credentials, IssuedCertificate) 
     let core = "core".parse().unwrap();
     let authority = Authority::new("ward.test");
     let cores = ExpectedPeer::of(authority.trust_domain(), &[Role::Gateway]);
-    let mut store = DeviceCertificate::new(dir, &cores, &device);
+    let mut store = DeviceCertificate::new(dir, &cores, &DeviceTable::default(), &device);
     let credentials = store.by_core.entry(core).or_default().clone();
     let request = store.dir.create_csr().unwrap();
     let id = SpiffeId::new(authority.trust_domain(), Role::Device, "ct-1").unwrap();
@@ -114,7 +114,8 @@ async fn a_certificate_that_cannot_be_stored_is_used_all_the_same() {
     assert!(store.is_valid());
     // Nor does a reload lose it: a new way has it, and the tunnels of the old one stay good.
     let before = DeviceCertificates(Arc::new(vec![store]));
-    let mut after = DeviceCertificates::opening(temporary.path(), &cores, &before);
+    let table = DeviceTable::default();
+    let mut after = DeviceCertificates::opening(temporary.path(), &cores, &table, &before);
     let [same, new] = ["core", "core-2"].map(|core| core.parse().unwrap());
     let [same, new] = [same, new].map(|core| after.credentials(&device, &core));
     assert!(after.open().are_all_certified());

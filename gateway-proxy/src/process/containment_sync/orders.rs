@@ -6,13 +6,13 @@ use std::time::Duration;
 use common::generation::Generation;
 use common::ids::DeviceId;
 use kms_client::model::{
-    ContainLevel, Containment as Order, Device, DeviceChange, DeviceState, WatchEvent,
-    WatchEventKind,
+    ContainLevel, Containment as Order, Device, DeviceChange, DeviceState, DeviceTraits,
+    WatchDetails, WatchEvent, WatchEventKind,
 };
 use tokio::time::sleep;
 
 use super::{SyncTasks, apply_policies, run_blocking};
-use crate::admission::ContainmentState;
+use crate::admission::{ContainmentState, PolicyEnds};
 use crate::limits::KMS_RETRY_INTERVAL;
 use crate::process::kms_fault;
 
@@ -27,7 +27,7 @@ impl SyncTasks {
         let mut ended = 0;
         let mut reported_to = Generation::FIRST;
         loop {
-            let event = watch.next().await;
+            let (event, details) = watch.next_with_details().await;
             // Before the event takes a lease into use.
             let changes = self.device_table.former().changes();
             if changes != ended {
@@ -43,20 +43,23 @@ impl SyncTasks {
                 watch = self.client.watch();
                 continue;
             }
-            self.apply_event(generation, event).await;
+            self.apply_event(generation, event, details).await;
         }
     }
 
-    async fn apply_event(&self, generation: Generation, event: WatchEvent) {
+    async fn apply_event(&self, generation: Generation, event: WatchEvent, details: WatchDetails) {
         if let WatchEventKind::DeviceChanged(_) | WatchEventKind::Resync = event.kind {
             self.port.changed.notify_one();
         }
         match event.kind {
-            WatchEventKind::DeviceChanged(change) => self.change(generation, change),
+            WatchEventKind::DeviceChanged(change) => {
+                self.change(generation, change, details.traits)
+            }
             WatchEventKind::Heartbeat { through_index } => {
                 self.taken(self.pending.known_through(through_index));
             }
             WatchEventKind::Resync => {
+                let received = sys::clock::boottime();
                 // First: policies see devices' gateways, and the saved state may lack those.
                 let containments = self.read_table(generation).await;
                 if self.client.generation() != generation {
@@ -65,8 +68,10 @@ impl SyncTasks {
                 }
                 self.replace_table(generation, containments);
                 if let Some(policies) = event.flow_policies {
+                    let ends_of = |now_ms| PolicyEnds::of(&policies, now_ms, received);
+                    let ends = details.now_ms.map(ends_of).unwrap_or_default();
                     let device_table = self.device_table.clone();
-                    if run_blocking(move || apply_policies(&device_table, policies)).await {
+                    if run_blocking(move || apply_policies(&device_table, policies, &ends)).await {
                         self.state_writer.changed.notify_one();
                     }
                 }
@@ -76,7 +81,7 @@ impl SyncTasks {
         }
     }
 
-    fn change(&self, generation: Generation, change: DeviceChange) {
+    fn change(&self, generation: Generation, change: DeviceChange, traits: Option<DeviceTraits>) {
         let Ok(device) = change.device_id.parse() else {
             return tracing::warn!("device not served: its id is not a valid name");
         };
@@ -86,6 +91,7 @@ impl SyncTasks {
             gateway: change.gateway,
             ..of_order(change.state, change.containment, change.offline_allowance)
         };
+        let containment = self.with_traits(&device, containment, traits);
         if self.device_table.apply(&device, containment) {
             self.state_writer.changed.notify_one();
         }
@@ -95,7 +101,7 @@ impl SyncTasks {
     /// the state that the event before reported.
     async fn read_table(&self, generation: Generation) -> HashMap<DeviceId, ContainmentState> {
         let devices = loop {
-            match self.client.list_devices().await {
+            match self.client.list_devices_with_traits().await {
                 Ok(devices) => break devices,
                 Err(error) => {
                     kms_fault("device list not available", &error);
@@ -103,16 +109,34 @@ impl SyncTasks {
                 }
             }
         };
-        let of_device = |device: Device| {
+        let of_device = |(device, traits): (Device, Option<DeviceTraits>)| {
+            let id = device.id.parse().ok()?;
             let containment = ContainmentState {
                 generation,
                 revision: device.revision,
                 gateway: device.gateway,
                 ..of_order(device.state, device.containment, device.offline_allowance)
             };
-            Some((device.id.parse().ok()?, containment))
+            let containment = self.with_traits(&id, containment, traits);
+            Some((id, containment))
         };
         devices.into_iter().filter_map(of_device).collect()
+    }
+
+    /// An older node sends no traits. The criticality then stays as it is known.
+    fn with_traits(
+        &self,
+        device: &DeviceId,
+        mut containment: ContainmentState,
+        traits: Option<DeviceTraits>,
+    ) -> ContainmentState {
+        if let Some(traits) = traits {
+            containment.criticality = traits.criticality;
+            containment.is_plain_text_ended = !traits.has_plain_text_order;
+        } else if let Some(known) = self.device_table.containment(device) {
+            containment.criticality = known.criticality;
+        }
+        containment
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 
 use super::{SyncTasks, apply_policies, run_blocking};
 use crate::admission::{ContainmentState, SavedState};
-use crate::limits::KMS_RETRY_INTERVAL;
+use crate::limits::{KMS_RETRY_INTERVAL, SAVED_STATE_DELAY};
 use crate::process::kms_fault;
 use crate::undone;
 
@@ -81,7 +81,7 @@ impl SyncTasks {
         // What the KMS has sent since is newer.
         let is_newer = is_later || device_table.policies().is_none();
         if let Some(policies) = saved.policies.filter(|_| is_newer) {
-            apply_policies(device_table, policies);
+            apply_policies(device_table, policies, &saved.policy_ends);
         }
         if is_later {
             device_table.replace(generation, saved.containments.into_iter().collect());
@@ -94,6 +94,11 @@ impl SyncTasks {
             device_table.set_group(saved.group);
         }
         self.pending.saved(generation, saved.until);
+        if saved.had_lease {
+            // The file may be an old copy, so the KMS gets the chance to correct it first.
+            let lease = device_table.lease();
+            lease.resume_at(sys::clock::boottime() + SAVED_STATE_DELAY);
+        }
     }
 
     /// Of every device that was known: the restored routes may have removed it from those served.

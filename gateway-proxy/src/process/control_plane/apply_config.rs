@@ -3,10 +3,11 @@
 
 use common::error::Error;
 use common::reason::Reason;
-use net::identity::{FormerIncarnations, Identity, Role as SpiffeRole};
+use net::identity::{Identity, Role as SpiffeRole};
 use net::tls::ExpectedPeer;
 
 use super::{ControlPlane, DataPlane};
+use crate::admission::DeviceTable;
 use crate::config::{Config, RoleConfig};
 use crate::core::PreparedServices;
 use crate::edge::EdgeRoutes;
@@ -24,7 +25,7 @@ impl PreparedConfig {
     fn open(
         config: &Config,
         identity: &Identity,
-        former: &FormerIncarnations,
+        device_table: &DeviceTable,
         now: DataPlane,
     ) -> Result<Self, Error> {
         match (now, &config.role) {
@@ -35,7 +36,7 @@ impl PreparedConfig {
                 },
                 RoleConfig::Edge(_),
             ) => {
-                let edge_routes = open_routes(config, identity, former, &edge_routes);
+                let edge_routes = open_routes(config, identity, device_table, &edge_routes);
                 let role = DataPlane::Edge {
                     shared,
                     edge_routes,
@@ -88,9 +89,8 @@ impl ControlPlane {
         let config = config.clone();
         let identity = self.client.identity();
         let now = self.role.clone();
-        let client = self.client.clone();
-        let open =
-            move || PreparedConfig::open(&config, &identity, client.former_incarnations(), now);
+        let device_table = self.device_table();
+        let open = move || PreparedConfig::open(&config, &identity, &device_table, now);
         tokio::task::spawn_blocking(open).await.map_err(|error| {
             let message = "the certificates could not be read";
             Error::new(Reason::Internal, message).with_source(error)
@@ -149,13 +149,15 @@ fn unusable(error: FilesError) -> Error {
 pub(super) fn open_routes(
     config: &Config,
     identity: &Identity,
-    former: &FormerIncarnations,
+    device_table: &DeviceTable,
     before: &EdgeRoutes,
 ) -> EdgeRoutes {
     let cores = ExpectedPeer::of(identity.id().trust_domain(), &[SpiffeRole::Gateway]);
-    let cores = cores.but_none_of(former);
+    let cores = cores.but_none_of(device_table.former());
     match &config.role {
-        RoleConfig::Edge(edge) => EdgeRoutes::open(&config.state_dir, &cores, edge, before),
+        RoleConfig::Edge(edge) => {
+            EdgeRoutes::open(&config.state_dir, &cores, device_table, edge, before)
+        }
         RoleConfig::Core(_) => EdgeRoutes::default(),
     }
 }

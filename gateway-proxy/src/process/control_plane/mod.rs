@@ -25,7 +25,7 @@ use common::reason::Reason;
 use envelope::segment::SegmentFormat;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, GatewayRole};
-use net::identity::{Identity, Lineage, Role as SpiffeRole};
+use net::identity::{Identity, Lineage, Role as SpiffeRole, SpiffeId};
 use net::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
 use rustls::ServerConfig;
 use sys::task::AbortOnDrop;
@@ -215,6 +215,18 @@ impl ControlPlane {
         }
     }
 
+    /// Returns when it is [prepared](Self::prepared), or serves what it can without the KMS.
+    pub(super) fn started(&self) -> impl Future<Output = ()> + use<> {
+        let prepared = self.prepared();
+        let offline = self.containment.offline();
+        async move {
+            tokio::select! {
+                () = prepared => {}
+                () = offline => {}
+            }
+        }
+    }
+
     /// Holds flows to the orders of the KMS, and requests leases.
     fn follow_orders(&mut self) {
         self.tasks.extend(self.containment.follow());
@@ -401,7 +413,7 @@ fn prepare_edge(config: &Config, identity: &Identity, client: Client) -> Control
         edge_routes: open_routes(
             config,
             identity,
-            client.former_incarnations(),
+            &containment.device_table(),
             &EdgeRoutes::default(),
         ),
     };
@@ -420,7 +432,9 @@ async fn prepare_core(
     identity: Arc<Identity>,
     client: Client,
 ) -> Result<ControlPlane, Error> {
-    let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client)?));
+    let containment = ContainmentSync::load(config, &client);
+    let device_table = containment.device_table();
+    let tls = Arc::new(ArcSwap::from_pointee(tunnel_tls(&client, &device_table)?));
     let formats = FormatSource::new(client.clone(), &config.identity_dir, core.root_hash);
     let mut settings = core.archive.clone();
     if let Some(settings) = &mut settings {
@@ -432,8 +446,6 @@ async fn prepare_core(
         Some(archive) => archive.sink(),
         None => Arc::new(NullTap),
     };
-    let containment = ContainmentSync::load(config, &client);
-    let device_table = containment.device_table();
     let own = Lineage::read(identity.certificate())?;
     let shared = CoreContext::new(
         core,
@@ -464,7 +476,12 @@ async fn prepare_core(
         ..ControlPlane::new(role, client, containment, announcement)
     };
     gateway.renew_own_certificate();
-    let following = follow_certificate(gateway.client.clone(), identity, tls);
+    let following = follow_certificate(
+        gateway.client.clone(),
+        gateway.device_table(),
+        identity,
+        tls,
+    );
     gateway.spawn_task("tunnel certificate", following);
 
     let segments = gateway.archive.as_ref().map(ArchiveWriter::segments);
@@ -525,6 +542,7 @@ impl ControlPlane {
 /// Tunnels made from now on use a renewed certificate; existing ones are not touched.
 async fn follow_certificate(
     client: Client,
+    device_table: DeviceTable,
     mut seen: Arc<Identity>,
     tls: Arc<ArcSwap<ServerConfig>>,
 ) {
@@ -536,7 +554,7 @@ async fn follow_certificate(
         if Arc::ptr_eq(&seen, &current) {
             continue;
         }
-        match tunnel_tls(&client) {
+        match tunnel_tls(&client, &device_table) {
             Ok(renewed) => {
                 tls.store(Arc::new(renewed));
                 shown_until_ms = current.facts().not_after_ms;
@@ -550,10 +568,16 @@ async fn follow_certificate(
 
 /// Accepts every device certificate of this cluster; what its device may do is checked at each
 /// OPEN.
-fn tunnel_tls(client: &Client) -> Result<ServerConfig, Error> {
+fn tunnel_tls(client: &Client, device_table: &DeviceTable) -> Result<ServerConfig, Error> {
     let identity = client.identity();
     let devices = ExpectedPeer::of(identity.id().trust_domain(), &[SpiffeRole::Device]);
     let devices = devices.but_none_of(client.former_incarnations());
+
+    let table = device_table.clone();
+    let has_no_limit =
+        move |peer: &SpiffeId| peer.id().parse().is_ok_and(|it| table.has_no_limit(&it));
+    let devices = devices.also_expired_if(has_no_limit);
+
     let mut config = server_config(&identity, devices, ExpiryCheck::Checked, ALPN_TUNNEL)?;
     config.alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
     Ok(config)

@@ -49,7 +49,7 @@ impl Health {
     /// address, so a gateway with one must first know what it has to serve.
     pub(super) fn floating_state(&self, has_only_unknown_devices: bool) -> GatewayState {
         // A lease is used only once the devices are known.
-        let has_devices = self.0.device_table.lease().until().is_some();
+        let has_devices = self.0.device_table.lease().was_granted();
         if self.0.floating.addresses().is_empty() {
             GatewayState::Ready
         } else if has_only_unknown_devices {

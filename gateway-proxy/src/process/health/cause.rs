@@ -28,17 +28,19 @@ pub(super) enum Cause {
     ArchiveDamaged,
     LedgerDiverged,
     StateMissing,
+    StateNotSaved,
     StaleAddress,
     /// A floating address cannot move to or from this host.
     NoFailover,
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 31] = [
+    pub(super) const ALL: [Self; 32] = [
         Self::ArchiveMissing,
         Self::ArchiveDamaged,
         Self::LedgerDiverged,
         Self::StateMissing,
+        Self::StateNotSaved,
         Self::NoBackstop,
         Self::NoFailover,
         Self::BridgeBlocked,
@@ -99,6 +101,7 @@ impl Cause {
             | Self::ArchiveDamaged
             | Self::LedgerDiverged
             | Self::StateMissing
+            | Self::StateNotSaved
             | Self::StaleAddress => AT_RISK,
         }
     }
@@ -119,6 +122,7 @@ impl Cause {
             Self::ArchiveDamaged => "ARCHIVE_DAMAGED",
             Self::LedgerDiverged => routes::LEDGER_DIVERGED,
             Self::StateMissing => "STATE_MISSING",
+            Self::StateNotSaved => "STATE_NOT_SAVED",
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -195,6 +199,7 @@ impl Cause {
                     `systemctl status keepalived` and the cable"
             }
             Self::ArchiveMissing | Self::StateMissing => "see `ward store list` on its host",
+            Self::StateNotSaved => "free space on its disk, or repair it",
             Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
             Self::LedgerDiverged => "see `ward archive verify`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",

@@ -11,6 +11,16 @@ impl Health {
         self.0.state_fault.store(sentence.map(Arc::new));
     }
 
+    pub(crate) fn set_save_failure(&self, error: Option<String>) {
+        let sentence = error.map(|error| {
+            format!(
+                "the state folder cannot be written ({error}), so this gateway confirms no \
+                 order, and would forget new ones at a restart; free space or repair the disk"
+            )
+        });
+        self.0.save_failure.store(sentence.map(Arc::new));
+    }
+
     /// `None` without an archive.
     pub(crate) fn ledger_status(&self) -> Option<Status> {
         self.0.archive.load_full().map(|it| it.ledger_status())
@@ -29,6 +39,11 @@ impl Health {
 
         let state = self.0.state_fault.load_full();
         let state = state.map(|sentence| (Cause::StateMissing, sentence));
-        archive.into_iter().chain(damage).chain(ledger).chain(state)
+
+        let unsaved = self.0.save_failure.load_full();
+        let unsaved = unsaved.map(|sentence| (Cause::StateNotSaved, sentence));
+        [archive, damage, ledger, state, unsaved]
+            .into_iter()
+            .flatten()
     }
 }

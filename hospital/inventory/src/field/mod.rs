@@ -6,6 +6,7 @@ mod macs;
 mod table;
 
 pub(crate) use collector_api::fact::normal_mac;
+pub use common::criticality::{MOST_CRITICAL, standard_criticality};
 use common::error::Error;
 use kms_client::model::Inventory;
 use serde::Serialize;
@@ -15,21 +16,9 @@ pub use self::document::DeviceDocument;
 pub(crate) use self::hardening::correction;
 pub use self::hardening::{Mds2Answer, is_sensitive, password_max_age};
 pub(crate) use self::macs::macs_in;
-pub use self::table::{FIELDS, Field, FieldSpec, MOST_CRITICAL};
+pub use self::table::{FIELDS, Field, FieldSpec};
 use crate::day::unambiguous_day;
 use crate::limits::FIELD_BYTES_MAX;
-
-/// Ward's name for a criticality that people spell otherwise, such as `Life Support`.
-#[must_use]
-pub fn standard_criticality(typed: &str) -> &str {
-    let letters = typed.chars().filter(|letter| letter.is_alphabetic());
-    match &*letters.flat_map(char::to_lowercase).collect::<String>() {
-        "lifesupport" | "lifesupporting" | "lifesustaining" | "lebenserhaltend" => MOST_CRITICAL,
-        "diagnostic" | "diagnostics" | "diagnostisch" | "diagnostik" => "diagnostic",
-        "administrative" | "administrativ" => "administrative",
-        _ => typed,
-    }
-}
 
 /// Whether a command for many devices leaves one out unless it is named: it is life support, or its
 /// criticality does not say that it is not.

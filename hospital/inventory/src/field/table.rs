@@ -4,6 +4,7 @@
 
 use std::sync::LazyLock;
 
+use common::criticality::MOST_CRITICAL;
 use serde::{Deserialize, Serialize};
 use strum::{EnumCount, IntoStaticStr};
 
@@ -110,9 +111,6 @@ impl Field {
         row.expect("the table has a row for each variant")
     }
 }
-
-/// The criticality of a device whose failure endangers a life.
-pub const MOST_CRITICAL: &str = "life-support";
 
 /// One row for each field, in the order in which people see them.
 pub const FIELDS: &[FieldSpec; Field::COUNT] = &[

@@ -74,6 +74,8 @@ impl Shared {
                 offline_allowance_s: device.offline_allowance_s,
                 revision: device.revision,
                 gateway: device.gateway,
+                no_offline_limit: device.no_offline_limit,
+                traits: device.traits,
             })
         });
         let heartbeat = Event::Heartbeat(v1::Heartbeat {

@@ -119,6 +119,8 @@ actions! {
     RevokeDevice, Other;
     /// Sets how long gateways without the KMS continue to forward for a device.
     SetOfflineAllowance, Change;
+    /// Sets the offline allowance of all devices without one of their own.
+    SetDefaultAllowance, Change;
     /// Reports how far an order is executed.
     DescribeContainment, Other;
     /// Revokes a gateway permanently.

@@ -3,6 +3,7 @@
 //! Handlers read it through `Replica::read`; apply is the only writer.
 
 pub(crate) mod accounts;
+mod allowances;
 mod app_hosts;
 pub(crate) mod approvers;
 pub(crate) mod archives;
@@ -18,6 +19,7 @@ pub(crate) mod keys;
 mod links;
 mod logins;
 mod operator_keys;
+mod plain_text;
 pub(crate) mod policies;
 pub(crate) mod renewals;
 mod reverse_routes;

@@ -12,6 +12,7 @@
 //! * When operators' keys expire: `commands/operator_keys.rs`
 //! * Which roles a login gets: `commands/login.rs`
 //! * Aliases and labels of keys: `commands/key_names.rs`
+//! * Offline allowances: `commands/allowances.rs`
 //! * Confirming that a lost gateway is off: `commands/statements.rs`
 //! * How a version of a secret ends: `commands/secret_draft.rs`
 //! * Setting the cluster's time back: `commands/time.rs`
@@ -60,7 +61,7 @@ pub use records::authorities::{
 pub use records::backups::{BackupId, BackupPoint, BackupRecord, VersionFloor};
 pub use records::cluster::{ClusterRecord, Counters, SealWrap};
 pub use records::containment::{
-    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, FormerGroup,
+    ALLOWANCE_DEFAULT_S, ALLOWANCE_OF_CLUSTER, ContainLevel, ContainmentRecord, FormerGroup,
     RevokedGateway, Statement,
 };
 pub use records::destructions::{
@@ -107,7 +108,7 @@ pub use writes::{Write, Writes};
 /// snapshots.
 pub const FORMAT_VERSION: u32 = NEWEST + REHEARSED;
 
-const NEWEST: u32 = 13;
+const NEWEST: u32 = 14;
 /// The version that brought seals, backups and destruction.
 pub const FORMAT_BACKUPS: u32 = 7;
 
@@ -149,6 +150,9 @@ pub const FORMAT_RUNS: u32 = 13;
 
 /// The version from which an order can be bound to giving no access back.
 pub const FORMAT_TIGHTENING: u32 = 13;
+
+/// The version from which devices can be served without the KMS for an unlimited time.
+pub const FORMAT_NO_LIMIT: u32 = 14;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

@@ -1,5 +1,6 @@
 //! Turns the state of a backup into the first state of a new generation.
 
+use common::offline_allowance::NO_LIMIT_S;
 use common::time::{is_future, is_set};
 
 use crate::commands::{Command, FirstIdentity, SetTimeBack, secret_expiry};
@@ -36,6 +37,7 @@ impl NewGeneration {
         postpone_destructions(index, counters.time_ms);
         postpone_erasures(index, counters.time_ms);
         await_orders(index);
+        assume_no_limit(index);
         withdraw_sessions(index);
         skip_lost_versions(index, self.generations_after);
         if let Some(mut cluster) = index.cluster().cloned() {
@@ -246,6 +248,21 @@ fn await_orders(index: &mut Index) {
     let writes = awaited
         .map(|id| (id, Some(Record::AwaitedOrders)))
         .collect();
+    index.put_all(writes);
+}
+
+/// A limit may have been lifted since the backup. So no order completes by time, until every host
+/// has confirmed one and thereby the restored allowance.
+fn assume_no_limit(index: &mut Index) {
+    let mut writes = Vec::new();
+    for device in index.devices("") {
+        let mut order = index.containment(&device.device_id);
+        if order.allowance_held_s != NO_LIMIT_S {
+            order.allowance_held_s = NO_LIMIT_S;
+            let id = RecordId::Containment(device.device_id.clone());
+            writes.push((id, Some(Record::Containment(Box::new(order)))));
+        }
+    }
     index.put_all(writes);
 }
 

@@ -9,6 +9,7 @@ mod clones;
 pub(crate) mod fitness;
 mod health;
 pub(crate) mod node_status;
+mod offline;
 pub(crate) mod remove_node;
 pub(crate) mod security;
 pub(crate) mod status;

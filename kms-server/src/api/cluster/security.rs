@@ -7,7 +7,9 @@ use common::operator_role::OperatorRole;
 use common::text::{counted, first_of, series};
 use common::time::{DAY_MS, date};
 use ward_proto::health::NAMES_SHOWN;
-use ward_proto::v1::{DataFolder, NodeStatus, SecurityReview, SecurityWarning};
+use ward_proto::v1::{
+    DataFolder, GetClusterStatusResponse, NodeStatus, SecurityReview, SecurityWarning,
+};
 
 use crate::api::chains;
 use crate::api::context::NodeContext;
@@ -18,8 +20,11 @@ use crate::policy::hardening::{PROBES, SOLE_POLICY_ID, Verdict};
 use crate::policy::{Action, LoginAttributes, PolicySet, Principal, PrincipalKind};
 use crate::state::{Index, OperatorRoles, Role};
 
-/// Reviews the policies of the caller's last decision, and what the `nodes` have reported.
-pub(super) async fn review(call: &RequestContext, nodes: &[NodeStatus]) -> SecurityReview {
+/// Reviews the policies of the caller's last decision, and what nodes and gateways have reported.
+pub(super) async fn review(
+    call: &RequestContext,
+    status: &GetClusterStatusResponse,
+) -> SecurityReview {
     let node = &*call.node;
     let now_ms = node.replica.agreed_ms();
     let with_names = call.authorize_on_cluster(Action::ReadIdentities).is_ok();
@@ -29,7 +34,8 @@ pub(super) async fn review(call: &RequestContext, nodes: &[NodeStatus]) -> Secur
     let mut review = node.security_reviews.run(work).await;
 
     let warnings = &mut review.warnings;
-    warnings.extend(data_folders(nodes));
+    warnings.extend(data_folders(&status.nodes));
+    warnings.extend(super::offline::warnings(call, &status.gateways));
     warnings.extend(super::certificates::warnings(call));
     warnings.extend(node.replica.read(super::clones::warning));
     let identity = node.identity.load();

@@ -57,7 +57,7 @@ pub(crate) async fn status(
     if !is_for_operations(call) {
         redact(&mut status);
     } else if request.with_security && knows_policies && call.caller.role == Role::Operator {
-        status.security = Some(security::review(call, &status.nodes).await);
+        status.security = Some(security::review(call, &status).await);
     }
     if let Some(backups) = &mut status.backups {
         backups::unsaved::name_keys(call, backups).await;
@@ -130,6 +130,7 @@ fn addresses(node: &NodeContext) -> GetClusterStatusResponse {
         served_by: node.id.0,
         leader_contact: Some(leader_contact(node)),
         archive_format: node.replica.read(Index::archive_format),
+        default_offline_allowance_s: Some(node.replica.read(Index::default_allowance_s)),
         ..GetClusterStatusResponse::default()
     }
 }
@@ -185,6 +186,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         health: Some(health),
         format_version: node.replica.format_version(),
         archive_format: node.replica.read(Index::archive_format),
+        default_offline_allowance_s: Some(node.replica.read(Index::default_allowance_s)),
         generation: node.generation().number(),
         confirmed_time_ms: documents::confirmed_time_ms(node),
         manual_seal: node.replica.read(|index| {

@@ -251,13 +251,10 @@ impl Watcher {
             }),
             Event::Device(device_id) if self.is_moved(device_id) => Some(resync()),
             Event::Device(device_id) if self.sees_devices && self.sees(device_id) => {
-                self.node.replica.read(|index| {
-                    let device = index.device(device_id)?;
-                    let order = index.containment(device_id);
-                    Some(Message::DeviceChanged(devices::device_changed(
-                        device, order,
-                    )))
-                })
+                let replica = &self.node.replica;
+                let device = replica.read(|index| index.device(device_id).cloned())?;
+                let change = devices::device_changed(&self.node, &device, self.caller.role);
+                Some(Message::DeviceChanged(change))
             }
             Event::PortRules(key) => {
                 port_rules::depend_on(&self.node, &self.caller, key).then(resync)
@@ -343,7 +340,8 @@ impl Watcher {
                 Some(own) => policies.with_current(|set| set.flows_of_member(own)),
                 None => policies.flow_policies().to_vec(),
             };
-            resync.flow_policies = Some(FlowPolicies { texts });
+            let now_ms = replica.agreed_ms();
+            resync.flow_policies = Some(FlowPolicies { texts, now_ms });
             resync.former = replica.read(|index| match &own {
                 Some(own) => former_of_member(index, self.caller.id.id(), own),
                 None => {
@@ -386,10 +384,16 @@ fn former_of_member(
     let gateways = index.ungrouped_gateways().chain(index.members_named(group));
     let gateways = gateways.map(|id| (Role::Gateway, id));
     let devices = devices.keys().map(|id| (Role::Device, id.as_str()));
-    let ended = gateways.chain(devices).filter_map(|(role, id)| {
-        let last = index.ended_incarnation(role, id);
-        (last > 0).then(|| former(role, id, last))
-    });
+    let unknown = index
+        .ended_unknown_gateways()
+        .map(|(role, id, _)| (role, id));
+    let ended = gateways
+        .chain(unknown)
+        .chain(devices)
+        .filter_map(|(role, id)| {
+            let last = index.ended_incarnation(role, id);
+            (last > 0).then(|| former(role, id, last))
+        });
     ended.collect()
 }
 

@@ -7,8 +7,7 @@ use ward_proto::admin::v1::{
     EnrollDeviceRequest, EnrollDeviceResponse, MoveDeviceRequest, MoveDeviceResponse,
 };
 
-use super::containment::check_allowance;
-use super::{reads, resource};
+use super::{allowances, reads, resource};
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::member_scope;
@@ -18,7 +17,7 @@ use crate::policy::{Action, Authorized, DeviceRef, RequestAttributes, Resource};
 use crate::state::commands::{
     Command, CreateKey, EnrollDevice, MoveDevice, ReenrollDevice, RotateKey,
 };
-use crate::state::{ALLOWANCE_DEFAULT_S, DeviceState, GatewayRole, KeyRecord, KeyType, Refusal};
+use crate::state::{DeviceState, GatewayRole, KeyRecord, KeyType, Refusal};
 
 pub(crate) async fn enroll(
     call: &RequestContext,
@@ -29,8 +28,7 @@ pub(crate) async fn enroll(
     if !request.gateway.is_empty() {
         check_id(&request.gateway)?;
     }
-    let allowance_s = request.offline_allowance_s;
-    check_allowance(allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S))?;
+    allowances::for_command(call, request.offline_allowance_s)?;
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let mut record = call.record(action.name(), &request.device_id);
     record.order = request.anew.then(|| "anew".to_owned());
@@ -100,7 +98,7 @@ fn decide_replacement(
         gateway: request.gateway.clone(),
         sealed_inventory,
         rotation,
-        offline_allowance_s: request.offline_allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S),
+        offline_allowance_s: allowances::for_command(call, request.offline_allowance_s)?,
         by: call.caller.id.to_string(),
     };
     Ok((authorized, Command::ReenrollDevice(Box::new(command))))
@@ -161,7 +159,7 @@ pub(crate) fn decide_enrollment(
         device_id: request.device_id.clone(),
         gateway: request.gateway.clone(),
         sealed_inventory,
-        offline_allowance_s: request.offline_allowance_s.unwrap_or(ALLOWANCE_DEFAULT_S),
+        offline_allowance_s: allowances::for_command(call, request.offline_allowance_s)?,
         key: CreateKey {
             key_id,
             sealed: made.sealed,

@@ -12,8 +12,7 @@ use tokio::sync::broadcast::error::RecvError;
 use ward_proto::admin::v1::{
     ContainDeviceRequest, ContainDeviceResponse, ContainmentProgress, DescribeContainmentRequest,
     DescribeContainmentResponse, PendingGateway, ReleaseDeviceRequest, ReleaseDeviceResponse,
-    RevokeDeviceRequest, RevokeDeviceResponse, SetOfflineAllowanceRequest,
-    SetOfflineAllowanceResponse,
+    RevokeDeviceRequest, RevokeDeviceResponse,
 };
 use ward_proto::v1::{self as proto, Device};
 
@@ -22,19 +21,15 @@ use super::{bypass, reads};
 use crate::api::context::NodeContext;
 use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
-use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
+use crate::api::propose::{OnConflict, WriteIntent, propose};
 use crate::api::request::{RequestContext, finish_public, finish_revocation};
 use crate::audit::AuditRecord;
 use crate::containment::Pending;
 use crate::limits::CONTAINMENT_WAIT_MAX;
 use crate::policy::{Action, RequestAttributes};
 use crate::raft::Applied;
-use crate::state::commands::{
-    Command, OrderContainment, SERVICES_MAX, SetOfflineAllowance, TightenContainment,
-};
-use crate::state::{
-    ALLOWANCE_MAX_S, Change, ContainLevel, ContainmentRecord, Event, FORMAT_TIGHTENING, is_service,
-};
+use crate::state::commands::{Command, OrderContainment, SERVICES_MAX, TightenContainment};
+use crate::state::{Change, ContainLevel, ContainmentRecord, Event, FORMAT_TIGHTENING, is_service};
 
 /// An order that the cluster has applied.
 pub(crate) struct AppliedOrder {
@@ -149,34 +144,6 @@ pub(crate) async fn release(
     })
 }
 
-pub(crate) async fn set_allowance(
-    call: &RequestContext,
-    request: SetOfflineAllowanceRequest,
-) -> Result<SetOfflineAllowanceResponse, ApiError> {
-    let action = Action::SetOfflineAllowance;
-    let device_id = &request.device_id;
-    let allowance_s = request.offline_allowance_s;
-    check_id(device_id)?;
-    check_allowance(allowance_s)?;
-    let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
-    let mut record = call.record(action.name(), device_id);
-    record.order = Some(format!("allowance={allowance_s}"));
-    let made = execute(call, &intent, OnConflict::Retry, record, |_barrier| {
-        let resource = resource::of(call, device_id);
-        let authorized = call.authorize(action, resource.as_resource(), RequestAttributes::None)?;
-        let command = SetOfflineAllowance {
-            device_id: device_id.clone(),
-            allowance_s,
-        };
-        Ok((authorized, Command::SetOfflineAllowance(command)))
-    })
-    .await?;
-    Ok(SetOfflineAllowanceResponse {
-        device: Some(device(call, device_id)?),
-        applied: convert::applied(made.index),
-    })
-}
-
 /// A containment order that was requested.
 struct ContainmentRequest<'a> {
     action: Action,
@@ -269,18 +236,6 @@ impl ContainmentRequest<'_> {
     }
 }
 
-/// Checks a requested allowance.
-///
-/// # Errors
-/// INVALID_ARGUMENT beyond a day.
-pub(super) fn check_allowance(allowance_s: u32) -> Result<(), ApiError> {
-    if allowance_s > ALLOWANCE_MAX_S {
-        let message = "an offline allowance is 0 to 86400 seconds";
-        return Err(ApiError::invalid(message));
-    }
-    Ok(())
-}
-
 pub(crate) fn ordered_level(level: i32) -> Result<ContainLevel, ApiError> {
     match proto::ContainLevel::try_from(level) {
         Ok(proto::ContainLevel::Observe) => Ok(ContainLevel::Observe),
@@ -366,7 +321,7 @@ fn device(call: &RequestContext, device_id: &str) -> Result<Device, ApiError> {
     Ok(reads::unopened(call, known.record()?))
 }
 
-/// Waits until all gateways have enforced the present order, or `wait_ms` has elapsed. The device
+/// Waits until the present order is complete, or `wait_ms` has elapsed. The device
 /// and its progress come from the same read of the state: orders may follow each other closely, and
 /// one must not be reported complete because another is.
 ///
@@ -427,6 +382,7 @@ fn observe(node: &NodeContext, device_id: &str) -> ObservedContainment {
     let term = node.replica.term();
     node.replica.read(|index| {
         let order = index.containment(device_id);
+        let progress = node.order_progress(index, term, device_id);
         let pending = match order.level {
             // A release needs no wait: a gateway that does not know of it still blocks the device.
             ContainLevel::None => Vec::new(),
@@ -434,13 +390,13 @@ fn observe(node: &NodeContext, device_id: &str) -> ObservedContainment {
             | ContainLevel::Restrict
             | ContainLevel::Isolate
             | ContainLevel::Revoke => {
-                let mut pending = node.pending(index, term, device_id);
+                let mut pending = progress.pending;
                 bypass::add_edges(index, device_id, &mut pending);
                 pending
             }
         };
         let stated_by = if pending.is_empty() && order.level != ContainLevel::None {
-            node.stated_by(index, term, device_id)
+            progress.stated_by
         } else {
             Vec::new()
         };

@@ -1,8 +1,10 @@
 //! Devices: their inventory, enrolment and containment.
 
+pub(crate) mod allowances;
 mod bypass;
 pub(crate) mod changes;
 pub(crate) mod containment;
+pub(crate) mod criticality;
 pub(crate) mod lifecycle;
 pub(crate) mod reads;
 pub(crate) mod resource;

@@ -1,6 +1,7 @@
 //! DescribeDevice and ListDevices. Responses may be stale, but not older than the request demands.
 
 use bytes::Bytes;
+use common::criticality::Criticality;
 use envelope::id::KeyId;
 use prost::Message;
 use ward_proto::v1::{
@@ -8,14 +9,17 @@ use ward_proto::v1::{
     ListDevicesResponse,
 };
 
-use super::resource;
+use super::{criticality, resource};
+use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::page::Page;
 use crate::api::request::{RequestContext, finish_public};
 use crate::api::{convert, member_scope};
 use crate::audit::AuditRecord;
 use crate::policy::{Action, RequestAttributes, Resource};
-use crate::state::{ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, RecordPath, Role};
+use crate::state::{
+    ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, Index, RecordPath, Role,
+};
 
 pub(crate) async fn describe(
     call: &RequestContext,
@@ -64,8 +68,8 @@ pub(crate) async fn list(
     );
     let to_gateway = call.caller.role == Role::Gateway;
     if to_gateway {
-        // A gateway learns here after an interruption which devices are contained. It gets no
-        // inventory.
+        // A gateway learns here after an interruption which devices are contained. Of the
+        // inventory it gets only the criticality.
         let _authorized = finish_public(&call.node, record, permitted).await?;
     } else {
         let (_authorized, _durable) = call.finish(record, permitted).await?;
@@ -91,7 +95,7 @@ pub(crate) async fn list(
     });
     let devices = records.iter().map(|record| {
         if to_gateway {
-            Ok(unopened(call, record))
+            Ok(for_gateway(&call.node, record))
         } else {
             opened(call, record)
         }
@@ -195,22 +199,49 @@ pub(super) fn with_order(record: &DeviceRecord, order: ContainmentRecord) -> pro
         enrolled_ms: record.enrolled_ms,
         revision: record.revision + order.revision,
         offline_allowance_s: order.allowance_s,
+        no_offline_limit: !order.has_limit(),
         containment: Some(containment(order)),
+        traits: None,
+    }
+}
+
+/// A device without its inventory, with its traits. This cannot fail either.
+fn for_gateway(node: &NodeContext, record: &DeviceRecord) -> proto::Device {
+    let id = &record.device_id;
+    // In one read: whoever acknowledges the epoch confirms the end of plain text with it.
+    let read = |index: &Index| (index.containment(id), index.has_plain_text_order(id));
+    let (order, has_plain_text_order) = node.replica.read(read);
+
+    let criticality = match criticality::of(node, record) {
+        Criticality::LifeSupport => proto::Criticality::LifeSupport,
+        Criticality::Unknown => proto::Criticality::Unspecified,
+        Criticality::Other => proto::Criticality::Other,
+    };
+    proto::Device {
+        traits: Some(proto::DeviceTraits {
+            criticality: criticality.into(),
+            has_plain_text_order,
+        }),
+        ..with_order(record, order)
     }
 }
 
 /// The message to watchers about a device, without its inventory.
 pub(crate) fn device_changed(
+    node: &NodeContext,
     record: &DeviceRecord,
-    order: ContainmentRecord,
+    watcher: Role,
 ) -> proto::DeviceChanged {
+    let device = for_gateway(node, record);
     proto::DeviceChanged {
-        device_id: record.device_id.clone(),
-        state: device_state(record).into(),
-        revision: record.revision + order.revision,
-        offline_allowance_s: order.allowance_s,
-        containment: Some(containment(order)),
-        gateway: record.gateway.clone(),
+        device_id: device.device_id,
+        state: device.state,
+        revision: device.revision,
+        offline_allowance_s: device.offline_allowance_s,
+        no_offline_limit: device.no_offline_limit,
+        containment: device.containment,
+        gateway: device.gateway,
+        traits: device.traits.filter(|_| watcher == Role::Gateway),
     }
 }
 

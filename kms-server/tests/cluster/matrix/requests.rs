@@ -347,11 +347,17 @@ fn device(row: &Row) -> Vec<u8> {
             write: None,
         }
         .encode_to_vec(),
+        "SetDefaultAllowance" => admin::SetDefaultAllowanceRequest {
+            offline_allowance_s: Some(u32::MAX),
+            write: None,
+        }
+        .encode_to_vec(),
         "SetOfflineAllowance" => {
             let offline_allowance_s = 60;
             admin::SetOfflineAllowanceRequest {
                 device_id,
                 offline_allowance_s,
+                follows_default: false,
                 write: None,
             }
             .encode_to_vec()

@@ -27,6 +27,17 @@ pub struct ExpectedPeer {
     /// Nodes that may succeed this one are accepted as well.
     succeeded: Option<NodeId>,
     former: FormerIncarnations,
+    waiver: Option<ExpiryWaiver>,
+}
+
+/// Decides at each handshake whether this peer is accepted with an expired certificate.
+#[derive(Clone)]
+struct ExpiryWaiver(Arc<dyn Fn(&SpiffeId) -> bool + Send + Sync>);
+
+impl fmt::Debug for ExpiryWaiver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ExpiryWaiver")
+    }
 }
 
 impl PartialEq for ExpectedPeer {
@@ -50,6 +61,7 @@ impl ExpectedPeer {
             id: None,
             succeeded: None,
             former: FormerIncarnations::default(),
+            waiver: None,
         }
     }
 
@@ -74,6 +86,16 @@ impl ExpectedPeer {
         self
     }
 
+    /// Also with an expired certificate, while `is_waived` says so for that peer (ADR 0108).
+    #[must_use]
+    pub fn also_expired_if(
+        mut self,
+        is_waived: impl Fn(&SpiffeId) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.waiver = Some(ExpiryWaiver(Arc::new(is_waived)));
+        self
+    }
+
     /// The incarnations that are refused.
     #[must_use]
     pub fn former(&self) -> &FormerIncarnations {
@@ -86,6 +108,29 @@ impl ExpectedPeer {
         peer.trust_domain() == self.trust_domain
             && self.roles.contains(&peer.role())
             && (self.id.as_ref().is_none_or(|id| id == peer.id()) || self.is_successor(peer))
+    }
+
+    /// The time at which the dates of this peer's certificate are checked.
+    fn time_of_check(
+        &self,
+        certificate: &CertificateDer<'_>,
+        now: UnixTime,
+    ) -> Result<UnixTime, rustls::Error> {
+        let facts = CertificateInfo::read(certificate).map_err(|_| refused())?;
+        let [begins, ends] = [facts.not_before_ms, facts.not_after_ms]
+            .map(|ms| UnixTime::since_unix_epoch(Duration::from_millis(ms)));
+
+        // The revocation of a gateway does not reach a certificate that names none, as those of
+        // 0.1.0 for devices. Only its end does.
+        let is_revocable = || Lineage::read(certificate).is_ok_and(|it| it.gateway().is_some());
+        let is_waived = |waiver: &ExpiryWaiver| waiver.0(&facts.id) && is_revocable();
+        if now > ends && self.waiver.as_ref().is_some_and(is_waived) {
+            return Ok(ends);
+        }
+
+        // Without a battery this machine is in 1970 after a power cut, and nobody may have to come
+        // and set its clock.
+        Ok(now.max(begins))
     }
 
     fn is_successor(&self, peer: &SpiffeId) -> bool {
@@ -154,7 +199,7 @@ impl ServerCertVerifier for ServerVerifier {
             &parsed,
             &self.roots,
             intermediates,
-            not_before_it_begins(end_entity, now)?,
+            self.expected.time_of_check(end_entity, now)?,
             algorithms,
         )?;
         check_identity(&self.expected, end_entity)?;
@@ -214,7 +259,7 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
         let at = match self.dates {
-            ExpiryCheck::Checked => not_before_it_begins(end_entity, now)?,
+            ExpiryCheck::Checked => self.expected.time_of_check(end_entity, now)?,
             ExpiryCheck::LeftToTheServer => within_validity(end_entity)?,
         };
         let verified = self
@@ -244,17 +289,6 @@ pub(super) fn within_validity(certificate: &CertificateDer<'_>) -> Result<UnixTi
     Ok(UnixTime::since_unix_epoch(Duration::from_millis(
         facts.not_after_ms,
     )))
-}
-
-/// The time at which a certificate is checked: now, but where this machine's clock is behind.
-/// Without a battery it is in 1970 after a power cut, and nobody may have to come and set it.
-fn not_before_it_begins(
-    certificate: &CertificateDer<'_>,
-    now: UnixTime,
-) -> Result<UnixTime, rustls::Error> {
-    let facts = CertificateInfo::read(certificate).map_err(|_| refused())?;
-    let begins = UnixTime::since_unix_epoch(Duration::from_millis(facts.not_before_ms));
-    Ok(now.max(begins))
 }
 
 pub(super) fn check_identity(

@@ -10,6 +10,7 @@ mod failed_routes;
 mod groups;
 mod health;
 pub(crate) mod local_node;
+pub(crate) mod offline_allowance;
 pub(crate) mod status;
 pub(crate) mod transfer;
 mod versions;
@@ -38,8 +39,13 @@ pub(crate) enum ClusterVerb {
     /// before 0.4.0 cannot read it, and the switch cannot be undone. Asks for confirmation at a
     /// terminal.
     ArchiveFormat(archive_format::ArchiveFormatArguments),
-    /// Revoke a gateway that is lost, stolen or taken out of use. Orders wait for it until its last
-    /// lease and the offline allowances have expired.
+    /// Show or set for how long gateways that cannot reach the KMS serve devices.
+    ///
+    /// It applies to all devices without an allowance of their own, and lists those of life support
+    /// or unknown criticality that have a limit. A new cluster has none; one that was created before
+    /// 0.5.0 has an hour.
+    OfflineAllowance(offline_allowance::OfflineAllowanceArguments),
+    /// Revoke a gateway that is lost, stolen or taken out of use.
     ///
     /// Asks for confirmation at a terminal.
     RevokeGateway(RevokeGatewayArguments),

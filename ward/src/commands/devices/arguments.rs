@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 
 use crate::containment::order::Level;
+use crate::offline_allowance::DeviceAllowance;
 use crate::route::DeviceName;
 
 /// Which devices, how far, why.
@@ -106,9 +107,9 @@ pub(crate) struct OrderArguments {
 pub(crate) struct AllowanceArguments {
     #[command(flatten)]
     pub(crate) device: DeviceArguments,
-    /// Seconds, 0 (nothing without the KMS) to 86400 (a day).
-    #[arg(value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=86_400))]
-    pub(crate) seconds: u32,
+    /// Seconds, 0 (nothing without the KMS) to 86400 (a day); none for no limit, or default.
+    #[arg(value_name = "SECONDS", value_parser = DeviceAllowance::read)]
+    pub(crate) seconds: DeviceAllowance,
 }
 
 /// Which devices.

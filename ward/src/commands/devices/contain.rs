@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::arguments::{ContainArguments, OrderArguments, RetireArguments, RevokeArguments};
 use super::each::{self, Outcome};
 use super::impact;
-use super::view::{ReportView, StatedReport, box_advice};
+use super::view::{ReportView, StatedReport, unlimited_wait_advice};
 use crate::arguments::GlobalOptions;
 use crate::confirm;
 use crate::containment::firewalls::Firewalls;
@@ -335,12 +335,12 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
         return Failure::new(Reason::DEADLINE, sentence);
     }
     let mut pending = report.pending.iter();
-    if let Some(edge) = pending.find(|it| it.remaining == routes::BOX_WAIT) {
+    if let Some(edge) = pending.find(|it| it.remaining == routes::UNLIMITED_WAIT) {
         let sentence = format!(
             "the order is recorded, and after {seconds} s {gateways} had not enforced it; it waits \
              for {} without a limit: {}",
             edge.gateway_id,
-            box_advice(&edge.gateway_id)
+            unlimited_wait_advice(&edge.gateway_id)
         );
         return Failure::new(Reason::DEADLINE, sentence);
     }
@@ -411,7 +411,7 @@ mod tests {
     #[test]
     fn the_wait_for_a_box_has_no_limit_and_is_no_bypass() {
         let mut report = pending();
-        report.pending[0].remaining = routes::BOX_WAIT;
+        report.pending[0].remaining = routes::UNLIMITED_WAIT;
         let failure = format!("{:?}", not_complete(&report, 5));
         assert!(failure.contains("without a limit"), "{failure}");
         assert!(failure.contains("confirm-gateway-off edge"), "{failure}");

@@ -1,8 +1,7 @@
 //! The inventory's options of `ward device add`, and `ward device edit`.
 
-use std::time::Duration;
-
 use clap::{ArgGroup, ArgMatches, Args, Command, FromArgMatches};
+use common::offline_allowance::written;
 use inventory::edit::{Changes, Edited};
 use inventory::{FIELDS, Field, Fields, is_sensitive};
 use kms_client::Client;
@@ -10,10 +9,10 @@ use segments::care;
 
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
-use crate::duration::written;
 use crate::error::Failure;
 use crate::field_options::{self, option};
 use crate::notices::print_warnings;
+use crate::offline_allowance::DeviceAllowance;
 use crate::output::print_note;
 use crate::route::DeviceName;
 
@@ -33,10 +32,10 @@ pub(crate) struct EnrollArguments {
     /// If the former key was destroyed, it is then named `device/ID/KEY_ID`.
     #[arg(long = "anew")]
     pub(crate) replace_revoked: bool,
-    /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400
-    /// [default: 3600].
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=86_400))]
-    pub(crate) offline_allowance: Option<u32>,
+    /// For how long gateways that cannot reach the KMS serve it: 0 to 86400 seconds, or none for no
+    /// limit [default: as `ward cluster offline-allowance` shows].
+    #[arg(long, value_name = "SECONDS", value_parser = DeviceAllowance::read)]
+    pub(crate) offline_allowance: Option<DeviceAllowance>,
 }
 
 /// An option for each field of a device.
@@ -51,10 +50,10 @@ pub(crate) struct UpdateArguments {
     pub(super) device: DeviceArguments,
     #[command(flatten)]
     inventory: InventoryArguments,
-    /// For how long gateways that cannot reach the KMS serve it, in seconds: 0 to 86400.
-    #[arg(long, value_name = "SECONDS", group = GROUP,
-          value_parser = clap::value_parser!(u32).range(0..=86_400))]
-    offline_allowance: Option<u32>,
+    /// For how long gateways that cannot reach the KMS serve it: 0 to 86400 seconds, none for no
+    /// limit, or default to follow the cluster.
+    #[arg(long, value_name = "SECONDS", group = GROUP, value_parser = DeviceAllowance::read)]
+    offline_allowance: Option<DeviceAllowance>,
 }
 
 impl InventoryArguments {
@@ -135,15 +134,14 @@ pub(super) async fn run(
     let of_field =
         |field: &Field| change(field.spaced_name(), before.get(*field), after.get(*field));
     let mut changed: Vec<_> = changes.keys().filter_map(of_field).collect();
-    if let Some(seconds) = arguments.offline_allowance {
-        let allowance = Duration::from_secs(seconds.into());
-        let former = written(device.offline_allowance, "hm");
-        let new = written(allowance, "hm");
-        device = match client.set_offline_allowance(id, allowance).await {
+    if let Some(allowance) = arguments.offline_allowance {
+        let former = written(device.offline_allowance);
+        device = match allowance.set(client, id).await {
             Ok(device) => device,
             Err(error) if changed.is_empty() => return Err(error.into()),
             Err(error) => return Err(Failure::from(error).of("only the inventory is changed")),
         };
+        let new = written(device.offline_allowance);
         changed.extend(change("offline allowance", &former, &new));
     }
     let sentence = if changed.is_empty() {

@@ -1,7 +1,5 @@
 //! `ward device …`.
 
-use std::time::Duration;
-
 use clap::Subcommand;
 use common::text::nearest;
 use inventory::{Fields, Row, edit};
@@ -27,10 +25,10 @@ use super::view::DeviceView;
 use crate::arguments::GlobalOptions;
 use crate::backup_wait;
 use crate::client::client;
-use crate::duration::written;
 use crate::error::Failure;
 use crate::known_device::known;
 use crate::notices::print_warnings;
+use crate::offline_allowance::{DeviceAllowance, how_long};
 use crate::output::{print, print_change, print_note};
 
 /// What to do with devices.
@@ -175,11 +173,10 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
             print_change(format, &device, change)
         }
         DeviceVerb::OfflineAllowance(arguments) => {
-            let allowance = Duration::from_secs(arguments.seconds.into());
             let id = arguments.device.id.as_str();
-            let device = known(client, id, client.set_offline_allowance(id, allowance)).await?;
-            let time = written(allowance, "hm");
-            let change = format!("{id} is served for {time} by gateways that cannot reach the KMS");
+            let device = known(client, id, arguments.seconds.set(client, id)).await?;
+            let time = how_long(device.offline_allowance);
+            let change = format!("{id} is served {time} by gateways that cannot reach the KMS");
             print_change(format, &DeviceView::from(device), change)
         }
     }
@@ -254,8 +251,6 @@ fn new_device(arguments: EnrollArguments, inventory: Inventory) -> NewDevice {
         id: arguments.id.to_string(),
         inventory,
         gateway: Some(arguments.gateway).filter(|gateway| !gateway.is_empty()),
-        offline_allowance: arguments
-            .offline_allowance
-            .map(|seconds| Duration::from_secs(seconds.into())),
+        offline_allowance: arguments.offline_allowance.and_then(DeviceAllowance::own),
     }
 }

@@ -170,7 +170,9 @@ pub(super) struct DeviceView {
     pub(crate) enrolled_ms: u64,
     #[serde(flatten)]
     pub(crate) inventory: Option<Inventory>,
+    /// 4294967295 with `no_offline_limit`.
     offline_allowance_s: u64,
+    no_offline_limit: bool,
     /// Until when its flows may go in plain text; empty when they may not, null where it is not
     /// known.
     pub(crate) plain_until: Option<String>,
@@ -229,6 +231,7 @@ impl From<Device> for DeviceView {
     fn from(device: Device) -> Self {
         Self {
             offline_allowance_s: device.offline_allowance.as_secs(),
+            no_offline_limit: !device.has_offline_limit(),
             plain_until: None,
             plain_until_ms: None,
             retired: device.is_retired(),
@@ -357,12 +360,14 @@ impl Output for DeviceView {
     fn text(&self) -> String {
         let rows = self.rows().into_iter();
         let rows = rows.map(|(name, value)| (name, value.to_owned()));
+        let allowance = if self.no_offline_limit {
+            "none: served without a limit".to_owned()
+        } else {
+            format!("{} s", self.offline_allowance_s)
+        };
         let settings = [
             ("enrolled", local(self.enrolled_ms)),
-            (
-                "offline allowance",
-                format!("{} s", self.offline_allowance_s),
-            ),
+            ("offline allowance", allowance),
             (
                 "PLAIN TEXT until",
                 self.plain_until_ms.map(local).unwrap_or_default(),
@@ -386,11 +391,11 @@ pub(crate) struct ProgressView {
 }
 
 /// What ends the wait of an order for a box that filters its port.
-pub(super) fn box_advice(id: &str) -> String {
+pub(super) fn unlimited_wait_advice(id: &str) -> String {
     format!(
-        "a box passes traffic without a lease. If it runs, see `ward gateway status` there. If it \
-         is off, start it. If it is lost, run `ward cluster revoke-gateway {id}`. If it is \
-         revoked, unplug it and run `ward cluster confirm-gateway-off {id}`"
+        "it can pass the device's traffic without the KMS. If it runs, see `ward gateway status` \
+         there. If it is off, start it. If it is lost, run `ward cluster revoke-gateway {id}`. If \
+         it is revoked or replaced, unplug it and run `ward cluster confirm-gateway-off {id}`"
     )
 }
 
@@ -415,8 +420,11 @@ impl ProgressView {
         for gateway in &self.pending {
             let limit = if gateway.is_bypassed() {
                 "until its firewall rules are confirmed".to_owned()
-            } else if gateway.remaining == routes::BOX_WAIT {
-                format!("without a limit: {}", box_advice(&gateway.gateway_id))
+            } else if gateway.remaining == routes::UNLIMITED_WAIT {
+                format!(
+                    "without a limit: {}",
+                    unlimited_wait_advice(&gateway.gateway_id)
+                )
             } else {
                 format!(
                     "at most {} s more",

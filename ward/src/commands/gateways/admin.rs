@@ -265,7 +265,11 @@ impl Output for StatusView {
             text += &fault_line(fault, *devices);
         }
         if let Some(left) = &self.now.time_left {
-            text += &format!("{} ({})\n", left.line(), left.first_device);
+            text += &left.line();
+            if left.devices_without_limit < left.devices {
+                text += &format!(" ({})", left.first_device);
+            }
+            text.push('\n');
         }
         text += &routes_lines(&self.now.cluster_routes);
         text.extend(self.now.reporting.as_ref().map(reporting_lines));

@@ -215,6 +215,13 @@ permit (
   resource
 );
 
+@id("ward:operator-sets-the-default-allowance")
+permit (
+  principal in Ward::Role::"administrator",
+  action == Ward::Action::"SetDefaultAllowance",
+  resource
+);
+
 @id("ward:operator-sets-the-archive-format")
 permit (
   principal in Ward::Role::"administrator",

@@ -153,7 +153,7 @@ fn every_change_has_a_rule_or_is_left_to_one_person() {
     let left = "CreateKey RotateKey EnableKey EnableKeyVersion SetKeyMinimum SetKeyRotation \
                 GetImportParameters StartRewrap CancelRewrap UnsealCluster EnrollDevice \
                 UpdateDevice RetireDevice ReleaseDevice SetOfflineAllowance PutRoutes \
-                SetArchiveFormat";
+                SetArchiveFormat SetDefaultAllowance";
     let built_in = "OrderPlain RedirectService";
     for action in Action::ALL.iter().filter(|action| action.is_change()) {
         let mut listed = left.split(' ').chain(built_in.split(' '));

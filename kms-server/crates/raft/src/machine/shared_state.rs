@@ -224,6 +224,8 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::SecretBytes | RecordId::LatestDate | RecordId::VersionFloor
         | RecordId::LoginProvider | RecordId::PersonLink(_) | RecordId::ArchiveFormat
         | RecordId::StoredCertificates(..) | RecordId::CancelledSteps
+        | RecordId::DefaultAllowance | RecordId::OwnAllowance(_) | RecordId::PlainTextEnd(_)
+        | RecordId::FormerRole(_)
         | RecordId::Authorities | RecordId::NextAuthority | RecordId::Renewals(..)
         | RecordId::RouteReport(_) | RecordId::TokenRoles(_) | RecordId::ReverseRoute(_) => None,
     }

@@ -1,14 +1,15 @@
 //! The cluster itself: its beginning, its formats, and the removal of nodes.
 
+use common::offline_allowance::NO_LIMIT_S;
 use envelope::id::ClusterId;
 use serde::{Deserialize, Serialize};
 
 use super::{PutPolicy, sealed};
 use crate::context::ApplyContext;
 use crate::{
-    ARCHIVE_FORMAT_SERIES, ClusterRecord, DepartedNode, FORMAT_BACKUPS, FORMAT_SERIES, IdentityKey,
-    IdentityRecord, IdentityState, NodeId, NodeRecord, Outcome, Record, RecordId, RecordPath,
-    Refusal, Role, SealWrap, SpkiHash,
+    ARCHIVE_FORMAT_SERIES, ClusterRecord, DepartedNode, FORMAT_BACKUPS, FORMAT_NO_LIMIT,
+    FORMAT_SERIES, IdentityKey, IdentityRecord, IdentityState, NodeId, NodeRecord, Outcome, Record,
+    RecordId, RecordPath, Refusal, Role, SealWrap, SpkiHash,
 };
 
 /// Everything a new cluster starts from.
@@ -94,6 +95,10 @@ impl Genesis {
         if self.format_version >= FORMAT_SERIES {
             let format = Record::ArchiveFormat(ARCHIVE_FORMAT_SERIES);
             context.writes.put(RecordId::ArchiveFormat, format);
+        }
+        if self.format_version >= FORMAT_NO_LIMIT {
+            let allowance = Record::DefaultAllowance(NO_LIMIT_S);
+            context.writes.put(RecordId::DefaultAllowance, allowance);
         }
         Ok(Outcome::Begun)
     }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::context::ApplyContext;
 use crate::names::{is_case_id, is_service};
 use crate::{
-    ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, FORMAT_ROUTES,
-    IdentityState, Outcome, Record, RecordId, Refusal, Role,
+    ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, FORMAT_ROUTES, IdentityState,
+    Outcome, Record, RecordId, Refusal, Role,
 };
 
 /// A gateway confirms that it forwards nothing for the device that the order forbids.
@@ -196,44 +196,6 @@ fn revoke(context: &mut ApplyContext<'_>, device: &DeviceRecord) {
     device.state = DeviceState::Revoked;
     let id = RecordId::Device(device.device_id.clone());
     context.writes.put(id, Record::Device(Box::new(device)));
-}
-
-/// A device's allowance from now on. A gateway acts on the former one until it has acknowledged.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SetOfflineAllowance {
-    pub device_id: String,
-    /// At most [`ALLOWANCE_MAX_S`].
-    pub allowance_s: u32,
-}
-
-impl SetOfflineAllowance {
-    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let device = context.index.device(&self.device_id);
-        device.ok_or(Refusal::DeviceNotFound)?;
-        if self.allowance_s > ALLOWANCE_MAX_S {
-            return Err(Refusal::TooLarge);
-        }
-        let former = context.index.containment(&self.device_id);
-        if former.level == ContainLevel::Revoke {
-            return Err(Refusal::DeviceRevoked);
-        }
-        // The wait for an order counts on the allowances that gateways held when it was given.
-        if former.level != ContainLevel::None && !former.is_settled() {
-            return Err(Refusal::ContainmentPending);
-        }
-        if former.allowance_s != self.allowance_s {
-            let order = ContainmentRecord {
-                epoch: former.epoch + 1,
-                allowance_s: self.allowance_s,
-                allowance_held_s: former.allowance_held_s.max(self.allowance_s),
-                revision: former.revision + 1,
-                ..former
-            };
-            let id = RecordId::Containment(self.device_id.clone());
-            context.writes.put(id, Record::Containment(Box::new(order)));
-        }
-        Ok(Outcome::OfflineAllowanceSet)
-    }
 }
 
 /// Every gateway has acknowledged this epoch, or could forward no longer.

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 use super::incarnations::begin_next_of_device;
 use super::keys::DEVICE_PREFIX;
 use super::time::ordered_date_ms;
-use super::{CreateKey, RotateKey, groups, sealed};
+use super::{CreateKey, RotateKey, allowances, groups, sealed};
 use crate::context::ApplyContext;
 use crate::names::is_id;
 use crate::{
-    ALLOWANCE_DEFAULT_S, ALLOWANCE_MAX_S, ContainLevel, ContainmentRecord, DeviceRecord,
-    DeviceState, KeyRecord, KeyType, Outcome, Record, RecordId, RecordPath, Refusal,
+    ALLOWANCE_DEFAULT_S, ContainLevel, ContainmentRecord, DeviceRecord, DeviceState, KeyRecord,
+    KeyType, Outcome, Record, RecordId, RecordPath, Refusal,
 };
 
 /// A device and its key `device/<id>`.
@@ -25,7 +25,7 @@ pub struct EnrollDevice {
     pub sealed_inventory: Vec<u8>,
     /// Its key; the name must be `device/<id>`.
     pub key: CreateKey,
-    /// How long a gateway without the KMS continues to forward for it, in seconds.
+    /// As in [`SetOfflineAllowance`](super::SetOfflineAllowance).
     pub offline_allowance_s: u32,
 }
 
@@ -39,14 +39,12 @@ impl EnrollDevice {
         if context.index.device(&self.device_id).is_some() {
             return Err(Refusal::DeviceExists);
         }
-        if self.offline_allowance_s > ALLOWANCE_MAX_S {
-            return Err(Refusal::TooLarge);
-        }
+        let allowance_s = allowances::choose(context, &self.device_id, self.offline_allowance_s)?;
         let path = RecordPath::device(&self.device_id, self.key.key_id);
         let sealed = sealed::check_sealed(context.cluster_id, &path, None, &self.sealed_inventory)?;
         self.key.create(context, KeyType::default())?;
-        if self.offline_allowance_s != ALLOWANCE_DEFAULT_S {
-            let initial = ContainmentRecord::initial(&self.device_id, self.offline_allowance_s);
+        if allowance_s != ALLOWANCE_DEFAULT_S {
+            let initial = ContainmentRecord::initial(&self.device_id, allowance_s);
             let id = RecordId::Containment(self.device_id.clone());
             context
                 .writes
@@ -82,7 +80,7 @@ pub struct ReenrollDevice {
     pub sealed_inventory: Vec<u8>,
     /// The next version of its key; version 1 of a new key if that is destroyed.
     pub rotation: RotateKey,
-    /// How long a gateway without the KMS continues to forward for it, in seconds.
+    /// As in [`SetOfflineAllowance`](super::SetOfflineAllowance).
     pub offline_allowance_s: u32,
     /// The SPIFFE URI of who enrols it.
     pub by: String,
@@ -102,9 +100,7 @@ impl ReenrollDevice {
         if !self.gateway.is_empty() && !is_id(&self.gateway) {
             return Err(Refusal::NameInvalid);
         }
-        if self.offline_allowance_s > ALLOWANCE_MAX_S {
-            return Err(Refusal::TooLarge);
-        }
+        let allowance_s = allowances::choose(context, &self.device_id, self.offline_allowance_s)?;
         let path = RecordPath::device(&self.device_id, key_id);
         let cluster_id = context.cluster_id;
         let record = &self.sealed_inventory;
@@ -123,7 +119,7 @@ impl ReenrollDevice {
         } else {
             self.replace_key(context, former.key_id)?;
         }
-        self.release(context);
+        self.release(context, allowance_s);
         groups::leave(context, former, &self.gateway);
         let id = RecordId::Device(self.device_id.clone());
         context.writes.put(id, Record::Device(Box::new(device)));
@@ -161,7 +157,7 @@ impl ReenrollDevice {
     }
 
     /// Ends the order that revoked the former one, as a release does.
-    fn release(&self, context: &mut ApplyContext<'_>) {
+    fn release(&self, context: &mut ApplyContext<'_>, allowance_s: u32) {
         let former = context.index.containment(&self.device_id);
         let order = ContainmentRecord {
             level: ContainLevel::None,
@@ -170,8 +166,8 @@ impl ReenrollDevice {
             ordered_ms: context.now_ms,
             by: self.by.clone(),
             case_id: String::new(),
-            allowance_s: self.offline_allowance_s,
-            allowance_held_s: former.allowance_held_s.max(self.offline_allowance_s),
+            allowance_s,
+            allowance_held_s: former.allowance_held_s.max(allowance_s),
             revision: former.revision + 1,
             ..former
         };

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::context::ApplyContext;
 use crate::limits::ADDRESS_BYTES_MAX;
 use crate::{
-    GatewayRecord, GatewayRole, IdentityState, Outcome, Record, RecordId, Refusal, RevokedGateway,
-    Role,
+    FORMAT_NO_LIMIT, GatewayRecord, GatewayRole, IdentityState, Outcome, Record, RecordId, Refusal,
+    RevokedGateway, Role,
 };
 
 /// A gateway's announcement; its id is its certificate's.
@@ -134,8 +134,11 @@ impl ForgetGateway {
             context.writes.remove(id);
             // The epochs of this id begin again. Nodes of an older format cannot read the removal.
             let statement = RecordId::HostOff(self.gateway_id.clone());
-            if context.index.get(&statement).is_some() {
-                context.writes.remove(statement);
+            let role = RecordId::FormerRole(self.gateway_id.clone());
+            for id in [statement, role] {
+                if context.index.get(&id).is_some() {
+                    context.writes.remove(id);
+                }
             }
         }
         Ok(Outcome::GatewayForgotten)
@@ -150,6 +153,7 @@ pub(super) fn revoked_record(context: &mut ApplyContext<'_>, gateway_id: &str) {
         context.writes.remove(runs);
     }
 
+    record_former_role(context, gateway_id);
     let epoch = former_epoch(context, gateway_id).map_or(1, |former| former + 1);
     context.writes.put(
         RecordId::FormerGateway(gateway_id.to_owned()),
@@ -158,6 +162,22 @@ pub(super) fn revoked_record(context: &mut ApplyContext<'_>, gateway_id: &str) {
             epoch,
         }),
     );
+}
+
+/// A revocation removes the announcement, and the id may come back in the other role.
+fn record_former_role(context: &mut ApplyContext<'_>, gateway_id: &str) {
+    let index = context.index;
+    if index.format_version() < FORMAT_NO_LIMIT {
+        return;
+    }
+
+    let role = index.tunnel_end(gateway_id);
+    let id = RecordId::FormerRole(gateway_id.to_owned());
+    if index.awaited_host(gateway_id).is_none() {
+        context.writes.put(id, Record::FormerRole(role));
+    } else if index.former_role(gateway_id) != Some(role) {
+        context.writes.remove(id);
+    }
 }
 
 fn former_epoch(context: &ApplyContext<'_>, gateway_id: &str) -> Option<u64> {

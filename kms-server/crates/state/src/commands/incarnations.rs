@@ -1,7 +1,30 @@
-//! Starts the next incarnation of an id (ADR 0044).
+//! Starts the next incarnation of an id, and ends former ones (ADR 0044).
+
+use serde::{Deserialize, Serialize};
 
 use crate::context::ApplyContext;
-use crate::{IdentityState, IncarnationRecord, Record, RecordId, Role};
+use crate::{IdentityState, IncarnationRecord, Outcome, Record, RecordId, Refusal, Role};
+
+/// Ends the certificates of a gateway's former hosts, some time after it has joined again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndReplacedHosts {
+    pub gateway_id: String,
+    /// The last incarnation that ends. The current one never does.
+    pub through: u32,
+}
+
+impl EndReplacedHosts {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let mut known = context.index.incarnation(Role::Gateway, &self.gateway_id);
+        if known.ended < self.through && self.through < known.current {
+            known.ended = self.through;
+            context.counters.identity_epoch += 1;
+            let id = RecordId::Incarnation(Role::Gateway, self.gateway_id.clone());
+            context.writes.put(id, Record::Incarnation(known));
+        }
+        Ok(Outcome::Stored)
+    }
+}
 
 /// Whether every member knows these records.
 pub(super) fn are_counted(context: &ApplyContext<'_>) -> bool {

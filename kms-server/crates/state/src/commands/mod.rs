@@ -9,6 +9,7 @@
 //! [`Outcome`]: crate::Outcome
 //! [`Refusal`]: crate::Refusal
 
+mod allowances;
 mod app_hosts;
 pub mod approvals;
 mod archives;
@@ -37,6 +38,7 @@ mod login;
 mod login_provider;
 mod operator_keys;
 mod orders;
+mod plain_text;
 pub(crate) mod policies;
 mod quotas;
 mod renewals;
@@ -64,6 +66,7 @@ mod tests;
 mod time;
 mod urgency;
 
+pub use allowances::{SetDefaultAllowance, SetOfflineAllowance};
 pub use approvals::{ApproveRequest, Approved, RejectRequest, RequestApproval};
 pub use archives::{
     AnchorArchive, CancelRewrap, ReportArchive, ReportedKey, ReportedRewrap, StartRewrap,
@@ -77,8 +80,7 @@ pub use cluster::Rehearsal;
 pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode, SetArchiveFormat};
 pub use containment::SERVICES_MAX;
 pub use containment::{
-    AcknowledgeContainment, OrderContainment, SetOfflineAllowance, SettleContainment,
-    TightenContainment,
+    AcknowledgeContainment, OrderContainment, SettleContainment, TightenContainment,
 };
 pub use destructions::{
     AdvanceDestruction, DestructionStep, KeyUse, RecordKeyUses, ScheduleDestruction,
@@ -91,6 +93,7 @@ pub use gateways::{AnnounceGateway, ForgetGateway};
 pub use identities::TokenClaim;
 pub use identities::{ConsumeJoinToken, CreateJoinToken, NodeJoin, RecordCertificate};
 pub use imports::{CreateImport, ImportKey};
+pub use incarnations::EndReplacedHosts;
 pub use invitations::{
     InviteBound, InviteGateway, InviteMember, InviteOperator, InviteOperatorUntil, RevokeIdentity,
 };
@@ -117,7 +120,7 @@ pub use secret_changes::{ChangeSecret, SecretChange, SettingsChange};
 pub use secret_expiry::ExpireSecretVersions;
 pub use secrets::{DeleteSecret, PutSecret, UpdateSecret};
 pub use sessions::{Logout, check_approver};
-pub use statements::{ConfirmHostOff, SettleByStatement};
+pub use statements::{ConfirmHostOff, SettleAtOneEnd, SettleByStatement};
 use table::{none, urgent, waits};
 pub use time::SetTimeBack;
 
@@ -340,9 +343,15 @@ commands! {
     /// Contains a device, unless that gives access back.
     88 tighten_containment: TightenContainment(TightenContainment), 13, urgent,
         |it, index| revision::order(index, &it.order.device_id);
+    /// Sets the offline allowance of devices without one of their own.
+    89 set_default_allowance: SetDefaultAllowance(SetDefaultAllowance), 14, urgent, none;
+    /// Records that one end of a device's tunnels enforces its order.
+    90 settle_at_one_end: SettleAtOneEnd(SettleAtOneEnd), 14, urgent, none;
+    /// Ends the certificates of a gateway's former hosts.
+    91 end_replaced_hosts: EndReplacedHosts(EndReplacedHosts), 14, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    89 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    92 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -360,6 +369,8 @@ impl Command {
                 | Self::DeclareKeyProtection(_)
                 | Self::ConfirmHostOff(_)
                 | Self::SettleByStatement(_)
+                | Self::SettleAtOneEnd(_)
+                | Self::EndReplacedHosts(_)
                 | Self::ReportRoutes(_)
                 | Self::ReportRouteProgress(_)
                 | Self::EndOutdatedFlows(_)

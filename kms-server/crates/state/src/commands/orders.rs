@@ -5,7 +5,10 @@ use serde::{Deserialize, Serialize};
 use super::containment::OrderContainment;
 use super::gateway_revocation::RevokeGateway;
 use crate::context::ApplyContext;
-use crate::{ContainLevel, ContainmentRecord, GatewayRole, Outcome, RecordId, Refusal, Role};
+use crate::{
+    ContainLevel, ContainmentRecord, FORMAT_NO_LIMIT, GatewayRole, Outcome, Record, RecordId,
+    Refusal, Role, is_id,
+};
 
 /// What one gateway reports. Whatever is stricter than the state is adopted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +28,31 @@ pub struct AdoptOrders {
 pub struct EndedGateway {
     pub gateway_id: String,
     pub through: u32,
+}
+
+impl EndedGateway {
+    /// Keeps the certificates refused that were issued after the backup: no date ends them.
+    fn raise_incarnation(&self, context: &mut ApplyContext<'_>) {
+        let index = context.index;
+        let id = &self.gateway_id;
+        let is_new = index.ended_incarnation(Role::Gateway, id) < self.through;
+        if index.format_version() < FORMAT_NO_LIMIT || !is_new || !is_id(id) {
+            return;
+        }
+
+        // A known gateway is revoked in that incarnation. An unknown one joins as the next.
+        let mut known = index.incarnation(Role::Gateway, id);
+        let is_known = index.identity(Role::Gateway, id).is_some();
+        let lowest = self.through.saturating_add(u32::from(!is_known));
+        if known.current >= lowest {
+            return;
+        }
+        known.current = lowest;
+        known.ended = self.through;
+
+        let id = RecordId::Incarnation(Role::Gateway, id.clone());
+        context.writes.put(id, Record::Incarnation(known));
+    }
 }
 
 impl AdoptOrders {
@@ -48,6 +76,8 @@ impl AdoptOrders {
             }
         }
         for ended in self.ended.iter().filter(|_| is_core) {
+            ended.raise_incarnation(context);
+
             // The invitation of an id that the backup lacked is newer than this revocation.
             if index.identity(Role::Gateway, &ended.gateway_id).is_none() {
                 continue;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::sealed;
+use super::{plain_text, sealed};
 use crate::context::ApplyContext;
 use crate::names::is_id;
 use crate::{
@@ -118,6 +118,7 @@ pub(super) fn remove(index: &Index, writes: &mut Writes, id: &str) {
     writes.remove(RecordId::Policy(id.to_owned()));
     let last = Record::DeletedPolicy(index.policy_revision(id));
     writes.put(RecordId::DeletedPolicy(id.to_owned()), last);
+    plain_text::record_end(index, writes, id);
 }
 
 fn forget_end(index: &Index, writes: &mut Writes, id: &str) {

@@ -40,14 +40,44 @@ pub struct SettleByStatement {
 
 impl SettleByStatement {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let SettleContainment { device_id, epoch } = self.order.clone();
-        let present = context.index.containment(&device_id);
-        if present.epoch == epoch && !present.is_settled() {
-            let by = self.by.clone();
-            let record = Record::Statement(Statement { epoch, by });
-            let id = RecordId::SettledByStatement(device_id);
-            context.writes.put(id, record);
-        }
+        record_statements(context, &self.order, &self.by);
         self.order.apply(context)
+    }
+}
+
+/// Settles an order that all gateways at one end of the device's tunnels enforce. Those at the
+/// other end may still have a former allowance, or not know that the device has left their group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettleAtOneEnd {
+    pub order: SettleContainment,
+    /// The SPIFFE URIs of operators who have stated that former hosts are off; may be empty.
+    pub by: Vec<String>,
+}
+
+impl SettleAtOneEnd {
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        if !self.by.is_empty() {
+            record_statements(context, &self.order, &self.by);
+        }
+
+        let mut order = context.index.containment(&self.order.device_id);
+        if order.epoch == self.order.epoch && !order.is_settled() {
+            order.settled_epoch = order.epoch;
+            order.revision += 1;
+            let id = RecordId::Containment(order.device_id.clone());
+            context.writes.put(id, Record::Containment(Box::new(order)));
+        }
+        Ok(Outcome::ContainmentSettled)
+    }
+}
+
+fn record_statements(context: &mut ApplyContext<'_>, order: &SettleContainment, by: &[String]) {
+    let SettleContainment { device_id, epoch } = order.clone();
+    let present = context.index.containment(&device_id);
+    if present.epoch == epoch && !present.is_settled() {
+        let by = by.to_vec();
+        let record = Record::Statement(Statement { epoch, by });
+        let id = RecordId::SettledByStatement(device_id);
+        context.writes.put(id, record);
     }
 }

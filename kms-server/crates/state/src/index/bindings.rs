@@ -26,6 +26,14 @@ impl Index {
         announced.or_else(|| self.binding(Role::Gateway, id)?.gateway_role())
     }
 
+    /// At which end of a tunnel a gateway can be without the KMS.
+    pub fn tunnel_end(&self, id: &str) -> GatewayRole {
+        let as_member = self.group_of(id).map(|_| GatewayRole::Edge);
+        // An edge gets no certificates for devices before it has announced itself.
+        let known = self.gateway_role(id).or(as_member);
+        known.unwrap_or(GatewayRole::Core)
+    }
+
     /// The operators who can still join by an invitation that one person has made alone.
     pub fn unapproved_invitations(&self, now_ms: u64) -> BTreeSet<String> {
         let open = self.tokens().filter(|(token_id, token)| {

@@ -34,6 +34,33 @@ impl Index {
                 let ended = self.ended_incarnation(identity.role, &identity.id);
                 (ended > 0).then_some((identity.role, identity.id.as_str(), ended))
             })
+            .chain(self.ended_unknown_gateways())
+    }
+
+    /// The same of the gateways that joined and were revoked after the backup that was restored.
+    pub fn ended_unknown_gateways(&self) -> impl Iterator<Item = (Role, &str, u32)> {
+        let first = RecordId::Incarnation(Role::Gateway, String::new());
+        let gateways = self.records.range(first..).map_while(|entry| match entry {
+            (RecordId::Incarnation(Role::Gateway, id), Record::Incarnation(known)) => {
+                Some((Role::Gateway, id.as_str(), known.ended))
+            }
+            _ => None,
+        });
+        gateways.filter(|(role, id, _)| self.identity(*role, id).is_none())
+    }
+
+    /// The accepted gateways that have joined again, and whose former certificates are not refused
+    /// yet; each with the last of those incarnations.
+    pub fn replaced_gateways(&self) -> impl Iterator<Item = (&str, u32)> {
+        let gateways = self.identities(Role::Gateway);
+        gateways.filter_map(|gateway| {
+            let id = gateway.id.as_str();
+            let replaced = self
+                .incarnation(Role::Gateway, id)
+                .current
+                .saturating_sub(1);
+            (replaced > self.ended_incarnation(Role::Gateway, id)).then_some((id, replaced))
+        })
     }
 
     /// The keys that gateways have, or had, for a device, newest last. Keys whose certificates were

@@ -1,6 +1,6 @@
 //! Reads of former hosts of gateways, and of operators' statements that they are off.
 
-use crate::{Index, Record, RecordId, RevokedGateway};
+use crate::{GatewayRole, Index, Record, RecordId, RevokedGateway};
 
 impl Index {
     /// The former host of a gateway, unless an operator has stated that it is off.
@@ -10,6 +10,15 @@ impl Index {
             return None;
         };
         self.stated_off_by(former).is_none().then_some(former)
+    }
+
+    /// What the former hosts of a gateway were; none if they may have been either.
+    pub fn former_role(&self, gateway_id: &str) -> Option<GatewayRole> {
+        let id = RecordId::FormerRole(gateway_id.to_owned());
+        let Record::FormerRole(role) = self.get(&id)? else {
+            return None;
+        };
+        Some(*role)
     }
 
     /// Who has stated that this host is off.

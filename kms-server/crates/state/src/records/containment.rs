@@ -1,5 +1,6 @@
 //! How far devices are contained, and what gateways have acknowledged.
 
+use common::offline_allowance::NO_LIMIT_S;
 use serde::{Deserialize, Serialize};
 
 /// How far a device is contained; a higher level permits less.
@@ -18,15 +19,15 @@ pub enum ContainLevel {
 }
 
 /// The order for a device. It is not in the device's record, so that it does not change the
-/// revision of the inventory. A device without one was never contained and has the default
-/// allowance.
+/// revision of the inventory. A device without one was never contained, and has the allowance
+/// [`ALLOWANCE_DEFAULT_S`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContainmentRecord {
     pub device_id: String,
     pub level: ContainLevel,
     /// At level restrict: the services that its flows may still reach.
     pub services: Vec<String>,
-    /// Previous plus one with each order, release and change of the allowance.
+    /// Previous plus one with each order, release, new offline limit and end of plain text.
     pub epoch: u64,
     /// By the state's clock; 0 before the first order.
     pub ordered_ms: u64,
@@ -36,7 +37,7 @@ pub struct ContainmentRecord {
     pub case_id: String,
     /// The newest epoch that no longer waits for gateways.
     pub settled_epoch: u64,
-    /// How long a gateway without the KMS continues to forward for this device.
+    /// How long a gateway without the KMS continues to forward for this device, or [`NO_LIMIT_S`].
     pub allowance_s: u32,
     /// The largest allowance that a gateway may still use.
     pub allowance_held_s: u32,
@@ -62,13 +63,18 @@ impl ContainmentRecord {
         }
     }
 
+    /// Whether gateways without the KMS stop serving the device at some time.
+    pub fn has_limit(&self) -> bool {
+        self.allowance_s != NO_LIMIT_S
+    }
+
     pub fn is_settled(&self) -> bool {
         self.settled_epoch == self.epoch
     }
 }
 
 /// A gateway that is no longer accepted, under the key that it had: it may continue until its last
-/// lease and the allowances have expired.
+/// lease and the allowances have expired, and for ever with a device that has none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokedGateway {
     pub gateway_id: String,
@@ -93,7 +99,8 @@ pub struct Statement {
     pub by: Vec<String>,
 }
 
-/// How long gateways without the KMS continue to forward for a device, unless it has an allowance
-/// of its own.
+/// The default allowance of a cluster that was created before 0.5.0, until another one is set.
 pub const ALLOWANCE_DEFAULT_S: u32 = 3_600;
-pub const ALLOWANCE_MAX_S: u32 = 86_400;
+
+/// In place of the seconds in a command: the device follows the cluster's default.
+pub const ALLOWANCE_OF_CLUSTER: u32 = NO_LIMIT_S - 1;

@@ -213,6 +213,14 @@ pub enum RecordId {
     GatewayRuns(String),
     /// Which runs of a gateway have acknowledged a device's containment: device, gateway.
     RunAcknowledgements(String, String),
+    /// The offline allowance of devices without one of their own; none while it is an hour.
+    DefaultAllowance,
+    /// A device whose offline allowance was chosen for it, and does not follow the default.
+    OwnAllowance(String),
+    /// From which epoch of its containment a device has no order for plain text any more.
+    PlainTextEnd(String),
+    /// What all former hosts of a gateway were; none if that is not known.
+    FormerRole(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -341,6 +349,12 @@ pub enum Record {
     ArchiveFormat(u32),
     GatewayRuns(Box<runs::GatewayRuns>),
     RunAcknowledgements(runs::RunAcknowledgements),
+    /// Seconds.
+    DefaultAllowance(u32),
+    OwnAllowance,
+    /// An epoch.
+    PlainTextEnd(u64),
+    FormerRole(id::GatewayRole),
 }
 
 impl RecordId {
@@ -403,7 +417,8 @@ macro_rules! sealed_field {
             | Record::RouteProgress(_) | Record::FlowEndOrders(_) | Record::FormerOrders(_)
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
-            | Record::PersonLink(_)
+            | Record::PersonLink(_) | Record::DefaultAllowance(_) | Record::OwnAllowance
+            | Record::PlainTextEnd(_) | Record::FormerRole(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)

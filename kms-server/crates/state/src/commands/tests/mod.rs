@@ -3,6 +3,7 @@
 
 mod accounts;
 mod aliases;
+mod allowances;
 mod anchors;
 mod app_hosts;
 mod approvals;
