@@ -388,9 +388,9 @@ impl DeviceAccess {
 
     /// Checks that this gateway's last contact with the KMS is recent enough to serve this device.
     ///
-    /// The KMS grants the gateway a short lease, and a device may have an offline allowance on top of
-    /// that. For example, if the lease ends at 10:00 and the allowance is one hour, the device is
-    /// served until 11:00. Flows call this before each write, so that a process that was paused
+    /// The KMS grants the gateway a short lease, and a device may have an offline allowance on top
+    /// of that. For example, if the lease ends at 10:00 and the allowance is one hour, the device
+    /// is served until 11:00. Flows call this before each write, so that a process that was paused
     /// cannot forward after that time. Without an allowance, any former lease is enough.
     ///
     /// # Errors

@@ -38,8 +38,8 @@ impl Client {
     }
 
     /// Revokes a gateway that is lost, stolen or taken out of use: it gets no lease, certificate or
-    /// answer any more. Orders wait for it until its last lease and the offline allowances, if any, have
-    /// expired. An operator verb.
+    /// answer any more. Orders wait for it until its last lease and the offline allowances, if any,
+    /// have expired. An operator verb.
     ///
     /// # Errors
     ///

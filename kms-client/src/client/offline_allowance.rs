@@ -69,7 +69,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `INVALID_ARGUMENT` for a limit beyond 24 hours, `VERSION_NEWER` until all nodes are upgraded.
+    /// `INVALID_ARGUMENT` for a limit beyond 24 hours, `VERSION_NEWER` until all nodes are
+    /// upgraded.
     pub async fn set_default_offline_allowance(&self, allowance: Duration) -> Result<(), Error> {
         let request = admin::SetDefaultAllowanceRequest {
             offline_allowance_s: Some(whole_seconds(allowance)),

@@ -198,8 +198,7 @@ impl Cause {
                 "keepalived does not check this gateway, or the link to the devices is down; see \
                     `systemctl status keepalived` and the cable"
             }
-            Self::ArchiveMissing | Self::StateMissing => "see `ward store list` on its host",
-            Self::StateNotSaved => "free space on its disk, or repair it",
+            Self::ArchiveMissing | Self::StateMissing | Self::StateNotSaved => SEE_STORES,
             Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
             Self::LedgerDiverged => "see `ward archive verify`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
@@ -221,6 +220,8 @@ fn archive_explanation(lack: Lack) -> &'static str {
         }
     }
 }
+
+const SEE_STORES: &str = "see `ward store list` on its host";
 
 pub(super) const NOT_SERVED: &str = "not_served";
 pub(super) const AT_RISK: &str = "at_risk";

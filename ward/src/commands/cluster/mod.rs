@@ -42,8 +42,8 @@ pub(crate) enum ClusterVerb {
     /// Show or set for how long gateways that cannot reach the KMS serve devices.
     ///
     /// It applies to all devices without an allowance of their own, and lists those of life support
-    /// or unknown criticality that have a limit. A new cluster has none; one that was created before
-    /// 0.5.0 has an hour.
+    /// or unknown criticality that have a limit. A new cluster has none; one that was created
+    /// before 0.5.0 has an hour.
     OfflineAllowance(offline_allowance::OfflineAllowanceArguments),
     /// Revoke a gateway that is lost, stolen or taken out of use.
     ///
