@@ -6,6 +6,7 @@ use std::path::Path;
 use common::error::Error;
 use common::known_store::{Found, Known, KnownStore, StoreFault, StoreKind};
 use common::reason::Reason;
+use sys::store_thread::StoreThread;
 
 use crate::config::Config;
 use crate::store::{STORE_FILE, Store};
@@ -15,12 +16,12 @@ pub fn known_store(config: &Config) -> KnownStore {
     store_at(&config.identity_dir, &config.data_dir)
 }
 
-/// Opens the store, unless its folder is missing: gateways delete the records that a collector has
-/// acknowledged, and below a mount point those would be hidden later.
+/// Opens the store, unless its folder is missing or hangs: gateways delete the records that a
+/// collector has acknowledged, and below a mount point those would be hidden later.
 pub(crate) fn open(known: &KnownStore, bytes_max: u64) -> Result<Store, Error> {
     let refusal = |fault| Error::new(Reason::Storage, known.sentence(&fault));
-    match known.check() {
-        Err(fault @ StoreFault::Missing) => return Err(refusal(fault)),
+    match known.check_on(&StoreThread::default()) {
+        Err(fault @ (StoreFault::Missing | StoreFault::NoAnswer)) => return Err(refusal(fault)),
         // The folder is the right one, and has lost its file. A new file must not end the fault.
         Err(fault @ StoreFault::Older(_)) => {
             let removed = known.remove_id();

@@ -11,6 +11,7 @@
 //! * Files that survive a power cut: `file.rs`
 //! * Syncs, and what follows a failed one: `durable.rs`
 //! * Free space, and the reserve for a full disk: `disk/`
+//! * Calls on a disk or share that may hang: `store_thread.rs`
 //! * Files that others must not read: `private_file.rs`
 //! * The owner of what root creates: `owner.rs`
 //! * Escaping for terminals: `terminal.rs`
@@ -36,6 +37,7 @@ pub mod program;
 pub mod removal;
 pub mod scheduling;
 pub mod shutdown;
+pub mod store_thread;
 pub mod task;
 pub mod tcp;
 pub mod terminal;

@@ -46,13 +46,19 @@ impl ConfirmedClock {
     /// `newest_ms`, the newest date in the caller's data, or wholly if it has no data.
     #[must_use]
     pub fn open(dir: &Path, newest_ms: Option<u64>) -> Self {
+        Self::open_with(dir, || newest_ms)
+    }
+
+    /// As [`open`](Self::open), but reads the caller's data only without a readable file.
+    #[must_use]
+    pub fn open_with(dir: &Path, newest_ms: impl FnOnce() -> Option<u64>) -> Self {
         let path = dir.join(FILE);
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         let mut history = toml::from_str(&text).unwrap_or_else(|_| History {
             boot_id: sys::clock::boot_id(),
             boottime_ms: boottime_ms(),
             confirmed_ms: 0,
-            reading: ClockReading::first(sys::clock::wall_ms(), newest_ms),
+            reading: ClockReading::first(sys::clock::wall_ms(), newest_ms()),
         });
         history.restart(sys::clock::boot_id(), boottime_ms());
         let history = Arc::new(Mutex::new(history));

@@ -46,6 +46,8 @@ pub enum StoreFault {
     Older(String),
     #[error("cannot be checked ({0})")]
     Unreadable(String),
+    #[error("does not answer")]
+    NoAnswer,
 }
 
 /// Succeeds for the store that was used, and for any if none was.
@@ -88,8 +90,24 @@ impl StoreKind {
         )
     }
 
+    /// A store that only hangs must not be given up.
+    #[must_use]
+    pub fn remedy_for(self, fault: &StoreFault) -> String {
+        if *fault == StoreFault::NoAnswer {
+            return NO_ANSWER_REMEDY.to_owned();
+        }
+        self.remedy()
+    }
+
     /// The cause with the remedy.
     pub fn sentence(self, location: impl Display, fault: &StoreFault) -> String {
-        format!("{}: {}", self.cause(location, fault), self.remedy())
+        format!(
+            "{}: {}",
+            self.cause(location, fault),
+            self.remedy_for(fault)
+        )
     }
 }
+
+/// What to do about a folder that hangs.
+pub const NO_ANSWER_REMEDY: &str = "check its disk, or its file server and the network";

@@ -15,8 +15,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use envelope::id::KeyId;
-pub use judge::{Found, Known, StoreFault, StoreKind, judge};
+pub use judge::{Found, Known, NO_ANSWER_REMEDY, StoreFault, StoreKind, judge};
 use serde::{Deserialize, Serialize};
+use sys::store_thread::{StoreThread, is_timeout};
 
 /// One store in a folder. All calls block, and read the files again.
 #[derive(Clone, Debug)]
@@ -46,6 +47,16 @@ impl KnownStore {
     /// Judges what is in the folder, and changes nothing.
     pub fn check(&self) -> Result<StoreRecord, StoreFault> {
         self.examine().map(|(record, _)| record)
+    }
+
+    /// As [`check`](Self::check), but a store that hangs is a fault too.
+    pub fn check_on(&self, thread: &StoreThread) -> Result<StoreRecord, StoreFault> {
+        self.call_on(thread, Self::check)
+    }
+
+    /// As [`update`](Self::update), but a store that hangs is a fault too.
+    pub fn update_on(&self, thread: &StoreThread) -> Result<StoreRecord, StoreFault> {
+        self.call_on(thread, Self::update)
     }
 
     /// As [`check`](Self::check), and records the store if that succeeds. It creates the first one.
@@ -91,6 +102,19 @@ impl KnownStore {
         let mut first = StoreRecord::default();
         first.known.was_used = self.has_traces;
         Ok(StoreRecord::load(self.kind, &self.home)?.unwrap_or(first))
+    }
+
+    fn call_on(
+        &self,
+        thread: &StoreThread,
+        work: fn(&Self) -> Result<StoreRecord, StoreFault>,
+    ) -> Result<StoreRecord, StoreFault> {
+        let store = self.clone();
+        match thread.call(move || Ok(work(&store))) {
+            Ok(judged) => judged,
+            Err(error) if is_timeout(&error) => Err(StoreFault::NoAnswer),
+            Err(error) => Err(StoreFault::Unreadable(error.to_string())),
+        }
     }
 
     fn examine(&self) -> Result<(StoreRecord, Found), StoreFault> {

@@ -141,6 +141,17 @@ impl EntryBuffer {
         &self.bytes
     }
 
+    /// As [`sealed`](Self::sealed), for another thread. The entries are copied only if that still
+    /// has them when `work` returns.
+    pub fn share_sealed<T>(&mut self, work: impl FnOnce(&Arc<Vec<u8>>) -> T) -> T {
+        self.seal();
+
+        let shared = Arc::new(std::mem::take(&mut self.bytes));
+        let result = work(&shared);
+        self.bytes = Arc::unwrap_or_clone(shared);
+        result
+    }
+
     /// Returns the encoded entries of the runs that have a record here, and began before the last
     /// [`clear`](Self::clear). In a new segment they must precede the buffer's entries.
     #[must_use]

@@ -1,0 +1,208 @@
+//! Calls on a folder that may hang. On a network share whose server is away, a system call neither
+//! returns nor can be interrupted. So another thread makes it, and the caller waits only so long
+//! (ADR 0090).
+//!
+//! A call that has timed out is *late*: it still takes effect when the store returns, and its
+//! result is dropped. Until it has ended, further calls fail at once. So one thread is blocked
+//! however often the caller tries, and no call overtakes a late one.
+
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{Sender, channel, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// Makes the calls on one store in order. Clones share the thread, which begins with the first
+/// call, has the rights and the scheduling policy of that caller, and is never waited for.
+#[derive(Clone, Debug)]
+pub struct StoreThread(Option<Arc<Shared>>);
+
+#[derive(Debug)]
+struct Shared {
+    timeout: Duration,
+    late_calls: Arc<AtomicUsize>,
+    queue: Mutex<Option<Sender<Call>>>,
+}
+
+type Call = Box<dyn FnOnce() + Send>;
+
+/// A value with open files. It is used and dropped on its store's thread: closing may block too.
+#[derive(Debug)]
+pub struct OnStore<T: Send + 'static> {
+    thread: StoreThread,
+    /// `None` only while it is dropped.
+    value: Option<Arc<Mutex<T>>>,
+}
+
+impl StoreThread {
+    #[must_use]
+    pub fn new(timeout: Duration) -> Self {
+        Self(Some(Arc::new(Shared {
+            timeout,
+            late_calls: Arc::default(),
+            queue: Mutex::default(),
+        })))
+    }
+
+    /// Makes each call on the caller's own thread, without a timeout.
+    #[must_use]
+    pub const fn inline() -> Self {
+        Self(None)
+    }
+
+    /// Runs `work`. If a late call prevents that, `work` is dropped here, so it must own no file.
+    ///
+    /// # Errors
+    ///
+    /// Those of `work`, or one that [is a timeout](is_timeout).
+    pub fn call<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let Some(shared) = &self.0 else {
+            return work();
+        };
+        if self.is_blocked() {
+            return Err(no_answer());
+        }
+
+        // Without a buffer, a result that nobody receives is dropped on the store's thread.
+        let (answer, answered) = sync_channel(0);
+        shared.send(Box::new(move || {
+            drop(answer.send(catch_unwind(AssertUnwindSafe(work))));
+        }))?;
+        if let Ok(result) = answered.recv_timeout(shared.timeout) {
+            return result.unwrap_or_else(|cause| resume_unwind(cause));
+        }
+
+        let late_calls = Arc::clone(&shared.late_calls);
+        late_calls.fetch_add(1, Ordering::SeqCst);
+        shared.send(Box::new(move || {
+            late_calls.fetch_sub(1, Ordering::SeqCst);
+        }))?;
+        Err(no_answer())
+    }
+
+    /// Whether a call has timed out, and has not ended yet.
+    #[must_use]
+    pub fn is_blocked(&self) -> bool {
+        let shared = self.0.as_ref();
+        shared.is_some_and(|shared| shared.late_calls.load(Ordering::SeqCst) > 0)
+    }
+
+    /// Takes a value that a call has returned.
+    pub fn own<T: Send + 'static>(&self, value: T) -> OnStore<T> {
+        OnStore {
+            thread: self.clone(),
+            value: Some(Arc::new(Mutex::new(value))),
+        }
+    }
+}
+
+impl Default for StoreThread {
+    /// With [`TIMEOUT`].
+    fn default() -> Self {
+        Self::new(TIMEOUT)
+    }
+}
+
+impl Shared {
+    fn send(&self, call: Call) -> io::Result<()> {
+        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let queue = match &mut *queue {
+            Some(queue) => queue,
+            none => none.insert(start()?),
+        };
+
+        let sent = queue.send(call);
+        sent.map_err(|_| io::Error::other("the thread for a store has ended"))
+    }
+}
+
+impl<T: Send + 'static> OnStore<T> {
+    /// As [`StoreThread::call`], with the value.
+    pub fn call<R: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut T) -> io::Result<R> + Send + 'static,
+    ) -> io::Result<R> {
+        let value = self.value.clone().expect("only the drop takes the value");
+        self.thread
+            .call(move || work(&mut value.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+}
+
+impl<T: Send + 'static> Drop for OnStore<T> {
+    /// Does not wait. The value outlasts every late call, so a lock protects those too.
+    fn drop(&mut self) {
+        let value = self.value.take();
+        if let Some(shared) = &self.thread.0 {
+            drop(shared.send(Box::new(move || drop(value))));
+        }
+    }
+}
+
+/// Whether the call may still take effect, or a late one has prevented it.
+#[must_use]
+pub fn is_timeout(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::TimedOut
+}
+
+fn start() -> io::Result<Sender<Call>> {
+    let (queue, calls) = channel::<Call>();
+    let thread = std::thread::Builder::new().name("ward-store".to_owned());
+    let thread = thread.stack_size(STACK_BYTES);
+
+    thread.spawn(move || calls.into_iter().for_each(|call| call()))?;
+    Ok(queue)
+}
+
+fn no_answer() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "its disk or share does not answer")
+}
+
+/// Longer than a busy disk takes for a sync, and shorter than devices wait for an answer.
+pub const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Small, because a process locks its memory.
+const STACK_BYTES: usize = 512 << 10;
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::TryRecvError;
+
+    use super::*;
+
+    #[test]
+    fn a_late_call_prevents_others_and_delays_a_drop_until_it_has_ended() {
+        let thread = StoreThread::new(Duration::from_millis(50));
+        let (lock, lock_watcher) = channel::<()>();
+        let lock = thread.own(lock);
+        let (store_returns, store) = channel::<()>();
+
+        let late = thread.call(move || Ok(store.recv().is_ok()));
+        assert!(is_timeout(&late.unwrap_err()));
+        assert!(thread.is_blocked());
+
+        let (has_run, run_watcher) = channel();
+        let prevented = thread.call(move || Ok(has_run.send(()).is_ok()));
+        assert!(is_timeout(&prevented.unwrap_err()));
+        assert_eq!(run_watcher.try_recv(), Err(TryRecvError::Disconnected));
+
+        drop(lock);
+        assert_eq!(lock_watcher.try_recv(), Err(TryRecvError::Empty));
+
+        drop(store_returns);
+        lock_watcher.recv().unwrap_err();
+        assert!(!thread.is_blocked());
+    }
+
+    #[test]
+    fn a_panic_reaches_the_caller_and_the_thread_continues() {
+        let thread = StoreThread::new(Duration::MAX);
+        let panicking = || thread.call::<()>(|| panic!("as the test has it"));
+
+        catch_unwind(AssertUnwindSafe(panicking)).unwrap_err();
+        assert_eq!(thread.call(|| Ok(7)).unwrap(), 7);
+    }
+}
