@@ -8,16 +8,19 @@
 //! * Builds of other versions: `builds.rs`
 //! * Crashes: `crash_plan.rs`
 //! * Failing syncs: `syncs.rs`
+//! * A share that hangs: `share.rs`
 //! * Slower timers of nodes: `timers.rs`
 
 pub mod builds;
 mod crash_plan;
 pub mod random;
+mod share;
 mod skip;
 mod syncs;
 pub mod timers;
 pub mod wait;
 
 pub use crash_plan::CrashPlan;
+pub use share::Share;
 pub use skip::skip;
 pub use syncs::Syncs;

@@ -1,11 +1,11 @@
-//! Makes syncs below a folder fail, and records what was written again there.
+//! Makes syncs below a folder fail or hang, and records what was written again there.
 
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use sys::crash::{self, SyncHooks};
 
@@ -17,12 +17,15 @@ pub struct Syncs(Arc<Watched>);
 struct Watched {
     folder: PathBuf,
     state: Mutex<State>,
+    mended: Condvar,
 }
 
 #[derive(Debug, Default)]
 struct State {
     /// What the names hold whose syncs fail.
     fail: Option<String>,
+    /// The same for syncs that wait.
+    hang: Option<String>,
     written_again: Vec<(PathBuf, Range<u64>)>,
 }
 
@@ -43,6 +46,7 @@ impl Syncs {
             // As the kernel names open files.
             folder: fs::canonicalize(folder).expect("a folder"),
             state: Mutex::default(),
+            mended: Condvar::new(),
         });
         all().push(watched.clone());
         Self(watched)
@@ -53,8 +57,16 @@ impl Syncs {
         self.0.state().fail = Some(name_part.to_owned());
     }
 
+    /// As [`fail`](Self::fail), but those syncs wait until [`mend`](Self::mend), and succeed then.
+    pub fn hang(&self, name_part: &str) {
+        self.0.state().hang = Some(name_part.to_owned());
+    }
+
     pub fn mend(&self) {
-        self.0.state().fail = None;
+        let mut state = self.0.state();
+        state.fail = None;
+        state.hang = None;
+        self.0.mended.notify_all();
     }
 
     /// Which parts of the files whose names end so were written again.
@@ -71,6 +83,7 @@ impl Syncs {
 
 impl Drop for Syncs {
     fn drop(&mut self) {
+        self.mend();
         all().retain(|watched| !Arc::ptr_eq(watched, &self.0));
     }
 }
@@ -93,13 +106,22 @@ fn syncing(file: &File) -> io::Result<()> {
 
 fn syncing_at(path: &Path) -> io::Result<()> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let fails = all().iter().any(|watched| {
+    let watched = all().clone();
+    let fails = watched.iter().any(|watched| {
         let Ok(name) = path.strip_prefix(&watched.folder) else {
             return false;
         };
-        let state = watched.state();
-        let fail = state.fail.as_deref();
-        fail.is_some_and(|part| name.to_string_lossy().contains(part))
+        let name = name.to_string_lossy();
+        let is_named = |part: Option<&str>| part.is_some_and(|part| name.contains(part));
+
+        let hangs = |state: &mut State| is_named(state.hang.as_deref());
+        let state = watched.mended.wait_while(watched.state(), hangs);
+        is_named(
+            state
+                .unwrap_or_else(PoisonError::into_inner)
+                .fail
+                .as_deref(),
+        )
     });
     if fails {
         Err(io::Error::other("injected: this sync fails"))
