@@ -328,9 +328,14 @@ fn a_contained_device_is_silent_once_its_order_is_complete() {
 fn devices_follow_their_fail_modes_during_outages() {
     let dir = folder();
     // `show failmodes` has all causes.
-    let causes = [Cause::KmsPaused, Cause::CoreKilled, Cause::DiskSlow];
+    let causes = [
+        Cause::KmsPaused,
+        Cause::CoreKilled,
+        Cause::DiskSlow,
+        Cause::DiskFull,
+    ];
     if let Some(rows) = fail_modes::run(Path::new(WARD), dir.path(), &causes) {
-        assert_eq!(rows.len(), 14);
+        assert_eq!(rows.len(), 18);
     }
 }
 

@@ -8,6 +8,7 @@ use archive::reader::segments_in;
 use archive::writer::SegmentFolder;
 use envelope::segment::{RootHash, SegmentFormat};
 use kms_client::Client;
+use sys::store_thread::StoreThread;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
@@ -36,7 +37,9 @@ impl FormatSource {
             return switched;
         }
 
-        let has_segments = segments_in(archive_dir).is_ok_and(|it| !it.is_empty());
+        let dir = archive_dir.to_owned();
+        let segments = StoreThread::new(LIST_TIMEOUT).call(move || segments_in(&dir));
+        let has_segments = segments.is_ok_and(|it| !it.is_empty());
         if !has_segments && timeout(START_TIMEOUT, self.has_switched()).await == Ok(true) {
             self.remember().await;
             return switched;
@@ -78,4 +81,6 @@ impl FormatSource {
 const MARKER: &str = "archive-format";
 /// Devices wait meanwhile.
 const START_TIMEOUT: Duration = Duration::from_secs(2);
+/// An archive that takes longer counts as empty, so the cluster decides.
+const LIST_TIMEOUT: Duration = Duration::from_millis(500);
 const INTERVAL: Duration = Duration::from_secs(2);

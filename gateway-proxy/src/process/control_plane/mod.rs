@@ -84,7 +84,7 @@ pub(super) struct ControlPlane {
     /// Present with an archive.
     retention_clock: Option<RetentionClock>,
     leases: Option<Arc<KmsDataKeys>>,
-    /// The jobs on the archive, in the order in which they were started.
+    /// The jobs on the archive.
     jobs: Vec<RunningJob>,
     /// The key of the KMS that signs closed segments.
     sign_with: Option<String>,
@@ -282,7 +282,7 @@ impl ControlPlane {
         self.archive.is_some()
     }
 
-    /// Starts the jobs on the archive of a core. They are stopped in reverse order.
+    /// Starts the jobs on the archive of a core.
     ///
     /// # Errors
     /// The system has no thread to give, or the store's settings are wrong.
@@ -388,7 +388,10 @@ impl ControlPlane {
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
                 // Before the writer: they work in the folder that it has locked.
-                jobs.into_iter().rev().for_each(RunningJob::stop);
+                if !RunningJob::stop_all(jobs) {
+                    tracing::warn!("a job of the archive has not ended; the next start resumes it");
+                    archive.iter().for_each(ArchiveWriter::retain_lock);
+                }
                 archive.into_iter().for_each(ArchiveWriter::stop);
             };
             let stopped = tokio::task::spawn_blocking(stop).await;
@@ -467,6 +470,7 @@ async fn prepare_core(
         holds: HoldSource {
             identity_dir: config.identity_dir.clone(),
             archive: stores::archive(config),
+            ..HoldSource::default()
         },
         retention_clock: archive.as_ref().map(open_clock),
         archive,

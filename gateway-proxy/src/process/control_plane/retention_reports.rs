@@ -12,6 +12,7 @@ use common::error::Error;
 use common::known_store::{KnownStore, StoreKind, StoreRecord};
 use envelope::id::ArchiveId;
 use kms_client::Client;
+use sys::store_thread::StoreThread;
 use tokio::sync::watch;
 
 /// Where a core gateway has its legal holds.
@@ -20,6 +21,8 @@ pub(super) struct HoldSource {
     pub(super) identity_dir: PathBuf,
     /// `None` if it has no archive, not even a former one.
     pub(super) archive: Option<KnownStore>,
+    /// Reads that archive.
+    pub(super) thread: StoreThread,
 }
 
 #[derive(Default)]
@@ -59,7 +62,9 @@ pub(super) async fn report_loop(
 }
 
 async fn report(client: &Client, source: HoldSource, postponed: u64) -> Result<u64, Error> {
-    let Ok(Some(holds)) = tokio::task::spawn_blocking(move || source.read()).await else {
+    let thread = source.thread.clone();
+    let read = move || thread.call(move || Ok(source.read()));
+    let Ok(Ok(Some(holds))) = tokio::task::spawn_blocking(read).await else {
         return client.report_retention(None, postponed).await;
     };
     client
@@ -74,10 +79,12 @@ async fn report(client: &Client, source: HoldSource, postponed: u64) -> Result<u
 
 impl HoldSource {
     pub(super) fn may_have_segments(&self) -> bool {
-        let is_empty = |archive: &KnownStore| {
-            archive.check().is_ok() && segments_in(&archive.dir).is_ok_and(|it| it.is_empty())
+        let Some(archive) = self.archive.clone() else {
+            return false;
         };
-        !self.archive.as_ref().is_none_or(is_empty)
+
+        let is_empty = move || Ok(archive.check().is_ok() && segments_in(&archive.dir)?.is_empty());
+        !self.thread.call(is_empty).unwrap_or(false)
     }
 
     /// `None` if the holds are unknown, as when the archive's disk is not mounted.

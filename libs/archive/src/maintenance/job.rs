@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
+use sys::store_thread::StoreThread;
 use tokio::sync::watch;
 
 /// What does the work of one job, step by step.
@@ -67,16 +68,38 @@ impl RunningJob {
 
     /// Stops the job after its step, and waits for that. The next start resumes the work.
     pub fn stop(self) {
+        let (job, thread) = self.request_stop();
+        join(job, thread);
+    }
+
+    /// As [`stop`](Self::stop), all at once; returns whether all have ended. A job that its disk
+    /// blocks is left behind, and ends with the process: each step survives a crash.
+    #[must_use]
+    pub fn stop_all(jobs: Vec<Self>) -> bool {
+        let threads: Vec<_> = jobs.into_iter().map(Self::request_stop).collect();
+        let join_all = move || {
+            for (job, thread) in threads {
+                join(job, thread);
+            }
+            Ok(())
+        };
+        StoreThread::default().call(join_all).is_ok()
+    }
+
+    fn request_stop(self) -> (&'static str, JoinHandle<()>) {
         drop(self.pauses);
         self.stopped.send_replace(true);
         (self.interrupt)();
-        if self.thread.join().is_err() {
-            let job = self.name;
-            tracing::error!(
-                job,
-                "a job of the archive panicked; it resumes at the next start"
-            );
-        }
+        (self.name, self.thread)
+    }
+}
+
+fn join(job: &'static str, thread: JoinHandle<()>) {
+    if thread.join().is_err() {
+        tracing::error!(
+            job,
+            "a job of the archive panicked; it resumes at the next start"
+        );
     }
 }
 
@@ -90,6 +113,22 @@ mod tests {
         fn run_once(&mut self) -> Duration {
             Duration::from_secs(3_600)
         }
+    }
+
+    struct Blocked(std::sync::mpsc::Receiver<()>);
+
+    impl Worker for Blocked {
+        fn run_once(&mut self) -> Duration {
+            self.0.recv().ok();
+            Duration::ZERO
+        }
+    }
+
+    #[test]
+    fn a_job_that_is_blocked_is_left_behind() {
+        let (_disk, blocked) = sync_channel(0);
+        let job = RunningJob::start("blocked", |_| Blocked(blocked)).unwrap();
+        assert!(!RunningJob::stop_all(vec![job]));
     }
 
     #[test]

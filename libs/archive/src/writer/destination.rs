@@ -2,29 +2,28 @@
 //! the spool. Nothing is written to another folder at the archive's path (ADR 0090).
 //!
 //! ```text
-//! archive ── missing, another, older ──▶ spool ── it is back, or accepted ──▶ one segment moves
-//!    ▲                                                                        between two commits
-//!    └───────────────────────── the spool is empty ───────────────────────────────────┘
+//! archive ── missing, hanging, another, older ──▶ spool ── it is back, or accepted ──▶ one segment
+//!    ▲                                                            moves between two commits
+//!    └───────────────────────── the spool is empty ─────────────────────────┘
 //! ```
 
-use std::os::unix::fs::MetadataExt;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
-use std::{fs, io};
 
 use arc_swap::ArcSwapOption;
 use common::known_store::{StoreFault, unless_absent};
-use envelope::segment::Series;
-use sys::file::Lock;
+use envelope::segment::{SegmentFormat, Series};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use sys::store_thread::{StoreThread, is_timeout};
 
+use super::archive_folder::{ArchiveFolder, ArchiveName};
 use super::gap_log::GapListener;
 use super::limits::{DESTINATION_CHECK_INTERVAL, SPOOL_SEGMENT_BYTES};
 use super::open_segments::SharedOpenSegments;
 use super::segment::{OpenFlows, OutputFolder, SegmentWriter};
-use super::segments::LOCK;
 use super::spool::{Spool, spool_dir};
 use super::writers::{NewestSegments, SeriesWriters};
 use super::{WriterConfig, hold_copy, recovery, unclean_stop};
@@ -36,7 +35,7 @@ pub(super) struct Destination {
     spool: Spool,
     is_spooling: bool,
     is_spool_full: bool,
-    archive: Option<LockedArchive>,
+    archive: ArchiveFolder,
     /// The name of the archive that the maintenance jobs have in memory.
     maintained: Option<ArchiveName>,
     /// While the spool is being moved: the archive's last segments.
@@ -50,19 +49,8 @@ pub(super) struct Destination {
     pub(super) fault: Arc<ArcSwapOption<String>>,
     /// Whether the archive is back, and only lacks the space for the spool.
     pub(super) awaits_space: Arc<AtomicBool>,
-}
-
-struct LockedArchive {
-    _lock: Lock,
-    device: u64,
-    name: ArchiveName,
-}
-
-/// Distinguishes an archive from others and from its copies, also after a reboot.
-#[derive(Clone, PartialEq, Eq)]
-struct ArchiveName {
-    id: Option<String>,
-    lock_inode: u64,
+    /// Whether a job may still write to the archive after the stop.
+    pub(super) has_blocked_job: Arc<AtomicBool>,
 }
 
 impl Destination {
@@ -76,7 +64,7 @@ impl Destination {
             },
             is_spooling: false,
             is_spool_full: false,
-            archive: None,
+            archive: ArchiveFolder::new(settings),
             maintained: None,
             moved_to: None,
             noted_series: 0,
@@ -85,6 +73,7 @@ impl Destination {
             open: SharedOpenSegments::default(),
             fault: Arc::default(),
             awaits_space: Arc::default(),
+            has_blocked_job: Arc::default(),
         }
     }
 
@@ -101,38 +90,42 @@ impl Destination {
             Ok(_) if self.is_spooling => self.report(MOVING),
             Ok(id) => {
                 self.fault.store(None);
-                sys::file::create_dirs(&self.settings.dir, 0o700)?;
-                self.maintained = Some(self.lock(id)?);
+                self.archive
+                    .call(|dir| sys::file::create_dirs(dir, 0o700))?;
+                self.maintained = Some(self.archive.lock(id)?);
             }
         }
         Ok(())
     }
 
-    /// The folder that is written now.
-    pub(super) fn dir(&self) -> &Path {
-        if self.is_spooling {
-            &self.spool.dir
-        } else {
-            &self.settings.dir
+    /// Lets this run begin in the spool, if the error shows that the archive hangs or that its lock
+    /// is still held. Returns whether it does.
+    pub(super) fn falls_back_after(&mut self, error: &io::Error) -> bool {
+        let is_held_up = is_timeout(error) || error.kind() == io::ErrorKind::WouldBlock;
+        if !is_held_up || self.is_spooling || self.settings.known.is_none() {
+            return false;
         }
+
+        self.archive.unlock();
+        self.is_spooling = true;
+        self.report_error(error);
+        true
     }
 
     pub(super) fn is_spooling(&self) -> bool {
         self.is_spooling
     }
 
-    /// That folder, as the writers need it.
+    /// The folder that is written now.
     pub(super) fn folder(&self) -> OutputFolder {
-        let (segment_bytes, open) = if self.is_spooling {
-            // The maintenance jobs do not work on the spool.
-            (SPOOL_SEGMENT_BYTES, SharedOpenSegments::default())
-        } else {
-            (self.settings.segment_bytes, self.open.clone())
-        };
+        if self.is_spooling {
+            return unmaintained(&self.spool.dir, SPOOL_SEGMENT_BYTES);
+        }
         OutputFolder {
-            dir: self.dir().to_owned(),
-            segment_bytes,
-            open,
+            dir: self.settings.dir.clone(),
+            thread: self.archive.thread.clone(),
+            segment_bytes: self.settings.segment_bytes,
+            open: self.open.clone(),
         }
     }
 
@@ -140,11 +133,12 @@ impl Destination {
     /// failure stops nothing, and the next call tries again.
     pub(super) fn note_series(&mut self, writers: &SeriesWriters) {
         let count = writers.further_series().count();
-        if self.is_spooling || count == self.noted_series || self.is_replaced() {
+        if self.is_spooling || count == self.noted_series || !self.is_in_place() {
             return;
         }
 
-        let Err(error) = note_series(&self.settings.dir, writers.further_series()) else {
+        let series: Vec<_> = writers.further_series().collect();
+        let Err(error) = self.archive.call(|dir| note_series(dir, series)) else {
             self.noted_series = count;
             return;
         };
@@ -156,10 +150,8 @@ impl Destination {
 
     /// Called before each write. Fails if there is no folder that may take it.
     pub(super) fn prepare(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
-        if self.settings.known.is_some() && !self.is_spooling && self.is_replaced() {
-            let cause = self.check().err().map(|error| error.to_string());
-            self.report(cause.as_deref().unwrap_or(COPY));
-            self.begin_spool(writers)?;
+        if self.settings.known.is_some() && !self.is_spooling {
+            self.leave_unless_in_place(writers)?;
         }
 
         if self.is_spooling && self.is_spool_full {
@@ -190,7 +182,7 @@ impl Destination {
         };
         if let Err(error) = followed {
             self.moved_to = None;
-            self.report(error);
+            self.report_error(&error);
         }
         self.moved_to.is_some()
     }
@@ -202,7 +194,22 @@ impl Destination {
         self.follow(writers);
 
         self.prepare(writers)?;
-        unclean_stop::clear(self.dir())
+        if self.has_blocked_job.load(Ordering::Acquire) {
+            self.archive.retain_lock();
+            // A start that finds a spool serves without the lock.
+            if !self.is_spooling {
+                self.begin_spool(writers)?;
+            }
+        }
+
+        if !self.is_spooling {
+            match self.archive.call(unclean_stop::clear) {
+                // The spool then records that the archive needs no recovery.
+                Err(error) if is_timeout(&error) => self.begin_spool(writers)?,
+                cleared => return cleared,
+            }
+        }
+        unclean_stop::clear(&self.spool.dir)
     }
 
     /// Returns the id of the archive, if it is the known one.
@@ -210,7 +217,14 @@ impl Destination {
         let Some(known) = &self.settings.known else {
             return Ok(None);
         };
-        match known.update() {
+
+        // A segment that is still to be removed must not be recorded: the archive would lack it.
+        let checked = if self.spool.has_truncations() {
+            known.check_on(&self.archive.thread)
+        } else {
+            known.update_on(&self.archive.thread)
+        };
+        match checked {
             Ok(record) => Ok(record.known.id),
             Err(fault) => Err(io::Error::other(known.sentence(&fault))),
         }
@@ -223,10 +237,15 @@ impl Destination {
             return Ok(());
         };
 
-        match known.update() {
+        if writers.truncations().any(|it| it.is_removal()) {
+            return Ok(());
+        }
+
+        match known.update_on(&self.archive.thread) {
             Ok(_) => {
                 self.fault.store(None);
-                if let Err(error) = hold_copy::update(known) {
+                let known = known.clone();
+                if let Err(error) = self.archive.call(move |_| hold_copy::update(&known)) {
                     tracing::debug!(%error, "the legal holds are not copied; it is tried again");
                 }
             }
@@ -240,44 +259,36 @@ impl Destination {
         Ok(())
     }
 
-    /// Whether the archive's path no longer leads to the folder that was locked.
-    fn is_replaced(&self) -> bool {
-        let Some(archive) = &self.archive else {
-            return true;
-        };
-        let locked = (archive.device, archive.name.lock_inode);
-        let found = unless_absent(fs::metadata(self.settings.dir.join(LOCK)));
-        found.is_ok_and(|file| file.map(|file| (file.dev(), file.ino())) != Some(locked))
+    /// Whether the archive answers, and is the folder that was locked.
+    fn is_in_place(&self) -> bool {
+        matches!(self.archive.is_replaced(), Ok(false))
     }
 
-    fn lock(&mut self, id: Option<String>) -> io::Result<ArchiveName> {
-        // This process may have the lock already.
-        self.archive = None;
-
-        let path = self.settings.dir.join(LOCK);
-        let lock = Lock::acquire(&path)?;
-        let file = fs::metadata(&path)?;
-        let name = ArchiveName {
-            id,
-            lock_inode: file.ino(),
-        };
-        self.archive = Some(LockedArchive {
-            _lock: lock,
-            device: file.dev(),
-            name: name.clone(),
-        });
-        Ok(name)
+    fn leave_unless_in_place(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        match self.archive.is_replaced() {
+            Ok(false) => return Ok(()),
+            Ok(true) => {
+                let cause = self.check().err().map(|error| error.to_string());
+                self.report(cause.as_deref().unwrap_or(COPY));
+            }
+            Err(error) => self.report_error(&error),
+        }
+        self.begin_spool(writers)
     }
 
     fn begin_spool(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
-        writers.leave_segments()?;
+        // What cannot be cut off now is cut off when the archive is back.
+        drop(writers.leave_segments());
+        writers.for_each(SegmentWriter::abandon_segment);
+
         let newest = recovery::recover(&self.spool.dir, &self.settings.rules)?.newest();
+        self.spool.set_truncations(writers.truncations())?;
         unclean_stop::set(&self.spool.dir, sys::clock::wall_ms())?;
         if let Some(name) = &self.maintained {
             self.spool.set_predecessor(&name.text())?;
         }
 
-        self.archive = None;
+        self.archive.unlock();
         self.is_spooling = true;
         self.is_spool_full = false;
         writers.continue_in(self.folder(), newest);
@@ -289,40 +300,58 @@ impl Destination {
 
     fn move_one(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         let id = self.check()?;
-        let mut newest = match self.moved_to.take() {
-            Some(newest) if !self.is_replaced() => newest,
+        let newest = match self.moved_to.take() {
+            Some(newest) if self.is_in_place() => newest,
             Some(_) | None => self.begin_move(id, writers)?,
         };
 
         let spooled = unless_absent(segments_in(&self.spool.dir))?.unwrap_or_default();
         let series = Series::group(spooled.iter().copied());
         if let Some(several) = series.values().find(|sequences| sequences.len() > 1) {
-            let moved = self
-                .spool
-                .move_segments(&several[..1], &self.settings.dir, &mut newest);
-            self.moved_to = Some(newest);
-            return moved.map_err(unwritable);
+            let moved = self.move_segments(&several[..1], newest);
+            self.moved_to = Some(moved.map_err(unwritable)?);
+            return Ok(());
         }
+
+        // This comes first: nothing may wait for the archive once the spool has no segment.
+        let since_ms = unclean_stop::since(&self.spool.dir)?.unwrap_or_else(sys::clock::wall_ms);
+        let marked = self
+            .archive
+            .call(move |dir| unclean_stop::set(dir, since_ms));
+        marked.map_err(unwritable)?;
 
         // The last segments move together, or busy series would always have new ones.
         writers.leave_segments()?;
-        let moved = self
-            .spool
-            .move_segments(&spooled, &self.settings.dir, &mut newest);
+        let moved = self.move_segments(&spooled, newest);
         moved
-            .and_then(|()| self.end_spool(writers, newest))
+            .and_then(|newest| self.end_spool(writers, newest))
             .map_err(unwritable)
+    }
+
+    /// Returns the archive's newest segments after that.
+    fn move_segments(
+        &self,
+        sequences: &[u64],
+        newest: NewestSegments,
+    ) -> io::Result<NewestSegments> {
+        let spool = self.spool.clone();
+        let copied = sequences.to_vec();
+        let copy = move |dir: &Path| spool.copy_segments(&copied, dir, newest);
+        let newest = self.archive.call(copy)?;
+
+        // A late call must not do this, since the spool is written on meanwhile.
+        self.spool.remove_segments(sequences)?;
+        Ok(newest)
     }
 
     /// Lets the jobs that free space work on the archive, except on the last segment of each
     /// series, which may be copied again.
     fn release_to_jobs(&mut self) -> Option<()> {
-        let name = &self.archive.as_ref()?.name;
-        let segments = segments_in(&self.settings.dir)
-            .ok()
-            .filter(|it| !it.is_empty())?;
+        let name = self.archive.locked_name()?;
+        let segments = self.archive.call(segments_in).ok();
+        let segments = segments.filter(|it| !it.is_empty())?;
 
-        self.maintained = Some(name.clone());
+        self.maintained = Some(name);
         self.open
             .release_before(NewestSegments::from_iter(segments).sequences());
         Some(())
@@ -334,7 +363,7 @@ impl Destination {
         id: Option<String>,
         writers: &mut SeriesWriters,
     ) -> io::Result<NewestSegments> {
-        let name = self.lock(id).map_err(unwritable)?;
+        let name = self.archive.lock(id).map_err(unwritable)?;
         if let Some(id) = &name.id
             && self.spool.follows_original_of(id, &name.text())
         {
@@ -344,48 +373,41 @@ impl Destination {
             return Err(io::Error::other(RESTART));
         }
 
+        let spool = self.spool.clone();
+        let truncated = self.archive.call(move |dir| spool.apply_truncations(dir));
+        truncated.map_err(unwritable)?;
+
         if !self.spool.follows(&name.text()) {
-            self.recover_archive(writers).map_err(unwritable)?;
-            self.spool.set_predecessor(&name.text())?;
+            self.recover_archive(writers, name).map_err(unwritable)?;
         }
         self.report(MOVING);
-        Ok(segments_in(&self.settings.dir)?.into_iter().collect())
+        Ok(self.archive.call(segments_in)?.into_iter().collect())
     }
 
-    /// Records the gaps of an unclean stop before the spool began, as a start does.
-    fn recover_archive(&self, spooling: &mut SeriesWriters) -> io::Result<()> {
-        let recovered = recovery::recover(&self.settings.dir, &self.settings.rules)?;
-        let until_ms = self.spool.since_ms().unwrap_or_else(sys::clock::wall_ms);
+    /// The call records its own success: on a slow share it may never end in time.
+    fn recover_archive(&self, spooling: &mut SeriesWriters, name: ArchiveName) -> io::Result<()> {
+        let mut settings = self.settings.clone();
+        settings.format = spooling.format();
+        let spool = self.spool.clone();
+        let on_gap = self.on_gap;
 
-        let folder = OutputFolder {
-            dir: self.settings.dir.clone(),
-            segment_bytes: 0,
-            open: SharedOpenSegments::default(),
-        };
-        let mut writers = SeriesWriters::new(&self.settings, folder, recovered.newest(), until_ms);
-        writers.set_format(spooling.format());
-        recovered.write(&mut writers, until_ms);
+        let format = self.archive.call(move |_| {
+            let until_ms = spool.since_ms().unwrap_or_else(sys::clock::wall_ms);
+            let format = record_gaps(&settings, until_ms, on_gap)?;
+            spool.set_predecessor(&name.text())?;
+            Ok(format)
+        })?;
+
         // The archive may have a later format than this run has known so far.
-        spooling.set_format(writers.format());
-
-        let written: Vec<_> = writers.uncommitted().map(|(series, _)| series).collect();
-        for series in written {
-            writers.commit(series, until_ms, until_ms, OpenFlows::default)?;
-        }
-        recovered.announce_gaps(self.on_gap);
+        spooling.set_format(format);
         Ok(())
     }
 
     fn end_spool(&mut self, writers: &mut SeriesWriters, newest: NewestSegments) -> io::Result<()> {
-        let since_ms = unclean_stop::since(&self.spool.dir)?;
-        unclean_stop::set(
-            &self.settings.dir,
-            since_ms.unwrap_or_else(sys::clock::wall_ms),
-        )?;
         unless_absent(self.spool.remove())?;
 
         self.is_spooling = false;
-        self.maintained = self.archive.as_ref().map(|archive| archive.name.clone());
+        self.maintained = self.archive.locked_name();
         writers.continue_in(self.folder(), newest);
         self.noted_series = 0;
         self.note_series(writers);
@@ -395,16 +417,46 @@ impl Destination {
         Ok(())
     }
 
+    fn report_error(&self, error: &io::Error) {
+        match self.settings.known.as_ref().filter(|_| is_timeout(error)) {
+            Some(known) => self.report(known.sentence(&StoreFault::NoAnswer)),
+            None => self.report(error),
+        }
+    }
+
     /// The gateway's health check logs it.
     fn report(&self, fault: impl ToString) {
         self.fault.store(Some(Arc::new(fault.to_string())));
     }
 }
 
-impl ArchiveName {
-    fn text(&self) -> String {
-        let id = self.id.as_deref().unwrap_or_default();
-        format!("{id} {}\n", self.lock_inode)
+/// Records the gaps of an unclean stop before the spool began, as a start does. Returns the
+/// archive's format.
+fn record_gaps(
+    settings: &WriterConfig,
+    until_ms: u64,
+    on_gap: GapListener,
+) -> io::Result<SegmentFormat> {
+    let recovered = recovery::recover(&settings.dir, &settings.rules)?;
+    let folder = unmaintained(&settings.dir, 0);
+    let mut writers = SeriesWriters::new(settings, folder, recovered.newest(), until_ms);
+    recovered.write(&mut writers, until_ms);
+
+    let written: Vec<_> = writers.uncommitted().map(|(series, _)| series).collect();
+    for series in written {
+        writers.commit(series, until_ms, until_ms, OpenFlows::default)?;
+    }
+    recovered.announce_gaps(on_gap);
+    Ok(writers.format())
+}
+
+/// A folder that the calling thread writes itself, and of which the maintenance jobs learn nothing.
+fn unmaintained(dir: &Path, segment_bytes: u64) -> OutputFolder {
+    OutputFolder {
+        dir: dir.to_owned(),
+        thread: StoreThread::inline(),
+        segment_bytes,
+        open: SharedOpenSegments::default(),
     }
 }
 

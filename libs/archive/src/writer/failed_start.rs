@@ -7,38 +7,50 @@
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-pub(super) struct FailedStart<'a> {
+use sys::store_thread::StoreThread;
+
+use super::segment::OutputFolder;
+
+pub(super) struct FailedStart {
     /// The folders in which this run has made no mark.
-    unmarked: Vec<&'a Path>,
-    marked: Vec<&'a Path>,
+    unmarked: Vec<MarkFolder>,
+    marked: Vec<MarkFolder>,
 }
 
-impl<'a> FailedStart<'a> {
-    pub(super) fn new(archive_dir: &'a Path, state_dir: Option<&'a Path>) -> Self {
-        let other = state_dir.filter(|dir| *dir != archive_dir);
+struct MarkFolder {
+    dir: PathBuf,
+    thread: StoreThread,
+}
+
+impl FailedStart {
+    pub(super) fn new(archive: OutputFolder, state_dir: Option<&Path>) -> Self {
+        let other = state_dir.filter(|dir| *dir != archive.dir);
+        let other = other.map(|dir| MarkFolder {
+            dir: dir.to_owned(),
+            thread: StoreThread::inline(),
+        });
+        let archive = MarkFolder {
+            dir: archive.dir,
+            thread: archive.thread,
+        };
+
         Self {
-            unmarked: std::iter::once(archive_dir).chain(other).collect(),
+            unmarked: std::iter::once(archive).chain(other).collect(),
             marked: Vec::new(),
         }
     }
 
     /// Makes the marks that are missing, as far as the disks allow.
     pub(super) fn mark(&mut self) {
-        let mut options = OpenOptions::new();
-        options.write(true).create_new(true).mode(0o600);
-        let create = |dir: &mut &Path| options.open(dir.join(MARK)).is_ok();
-        for dir in self.unmarked.extract_if(.., create) {
-            // Without the sync it still survives a restart of the gateway.
-            drop(sys::file::sync_dir(dir));
-            self.marked.push(dir);
-        }
+        let is_created = |folder: &mut MarkFolder| folder.call(create).is_ok();
+        self.marked.extend(self.unmarked.extract_if(.., is_created));
     }
 
     /// Whether an earlier run has left a mark.
     pub(super) fn happened_before(&self) -> bool {
-        self.unmarked.iter().any(|dir| dir.join(MARK).exists())
+        self.unmarked.iter().any(MarkFolder::has_mark)
     }
 
     /// Whether the next start will find a mark.
@@ -48,14 +60,36 @@ impl<'a> FailedStart<'a> {
 
     /// Removes all marks, once that of `unclean_stop` stands for them.
     pub(super) fn clear(self) {
-        let dirs = self.marked.into_iter().chain(self.unmarked);
-        for dir in dirs.filter(|dir| dir.join(MARK).exists()) {
-            if let Err(error) = remove(dir) {
-                tracing::error!(%error, path = %dir.join(MARK).display(),
+        let folders = self.marked.into_iter().chain(self.unmarked);
+        for folder in folders.filter(MarkFolder::has_mark) {
+            if let Err(error) = folder.call(remove) {
+                tracing::error!(%error, path = %folder.dir.join(MARK).display(),
                     "cannot remove this file: each start records a gap until it is gone");
             }
         }
     }
+}
+
+impl MarkFolder {
+    fn has_mark(&self) -> bool {
+        self.call(|dir| dir.join(MARK).try_exists())
+            .unwrap_or(false)
+    }
+
+    fn call<T: Send + 'static>(&self, work: fn(&Path) -> io::Result<T>) -> io::Result<T> {
+        let dir = self.dir.clone();
+        self.thread.call(move || work(&dir))
+    }
+}
+
+fn create(dir: &Path) -> io::Result<()> {
+    let mut options = OpenOptions::new();
+    options.write(true).create_new(true).mode(0o600);
+    options.open(dir.join(MARK))?;
+
+    // Without the sync it still survives a restart of the gateway.
+    drop(sys::file::sync_dir(dir));
+    Ok(())
 }
 
 fn remove(dir: &Path) -> io::Result<()> {

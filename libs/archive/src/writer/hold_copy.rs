@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use common::known_store::{KnownStore, unless_absent};
 
-use super::segments::LOCK;
+use super::archive_folder::LOCK;
 use super::spool::{Spool, spool_dir};
 use crate::reader::{Archive, HoldLock, HoldOrder, holds};
 

@@ -118,6 +118,12 @@ pub(super) const RETRY: Duration = Duration::from_millis(250);
 /// How long a disk that takes nothing is waited for when the gateway stops.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How long a start waits to learn that another gateway has the archive. Devices wait meanwhile.
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a stop waits for the archive's thread, which the spool's disk can block.
+pub(super) const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// A gap that grows is recorded at least this often.
 pub(super) const GAP_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -138,6 +144,8 @@ const _: () = assert!(QUEUE_FLOWS_MAX * 2 + SEGMENT_KEYS + COMMIT_KEYS < SIDE_CA
 const _: () = assert!(OPAQUE_BYTES_MAX < SEGMENT_BYTES);
 // Being overtaken uses only a small part of the time for which a device may be slowed.
 const _: () = assert!(DEFERRED_AGE_MAX.as_millis() * 5 <= PACE_TIMEOUT.as_millis());
+// The spool takes over from a disk that hangs before a fast device's bytes are dropped.
+const _: () = assert!(sys::store_thread::TIMEOUT.as_millis() < PACE_TIMEOUT.as_millis());
 // A thread that is well is seen far more often than it is missed.
 const _: () = assert!(QUEUE_POLL_INTERVAL.as_millis() * 10 <= DISK_TIMEOUT.as_millis());
 // An object is listed within a second after its last byte.

@@ -13,6 +13,7 @@
 //! are blocked instead, whatever the cause ([`FailMode::Stop`]). Closed segments are the business
 //! of [`crate::maintenance`].
 
+mod archive_folder;
 mod backpressure;
 pub mod data_keys;
 mod deferred;
@@ -48,13 +49,16 @@ mod stream;
 mod taps;
 #[cfg(test)]
 pub(crate) mod tests;
+mod truncation;
 mod unclean_stop;
 mod worker;
 mod writers;
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -72,12 +76,14 @@ pub use retention::{FailMode, RetentionRule, RetentionRules};
 pub use segments::SegmentFolder;
 pub use spool::spool_dir;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
+use sys::store_thread::{self, StoreThread};
 use tokio::sync::oneshot;
 use worker::{Worker, WorkerResources};
 
 use self::destination::Destination;
 use self::failed_start::FailedStart;
 use self::recovery::Recovered;
+use self::segment::OutputFolder;
 use self::taps::ArchiveTaps;
 use self::writers::SeriesWriters;
 use crate::reader::StoreSettings;
@@ -101,6 +107,8 @@ pub struct WriterConfig {
     pub segment_age: Duration,
     /// How long to wait at the end for a disk that takes nothing.
     pub stop_timeout: Duration,
+    /// After so long without an answer, a known archive counts as missing.
+    pub answer_timeout: Duration,
     /// For how long and up to which size devices are archived.
     pub rules: RetentionRules,
     /// The key of the KMS that signs closed segments.
@@ -130,6 +138,7 @@ impl WriterConfig {
             segment_bytes: limits::SEGMENT_BYTES,
             segment_age: limits::SEGMENT_AGE,
             stop_timeout: limits::STOP_TIMEOUT,
+            answer_timeout: store_thread::TIMEOUT,
             rules: RetentionRules::default(),
             sign_with: None,
             upload: None,
@@ -151,12 +160,13 @@ pub struct ArchiveWriter {
     sink: Arc<ArchiveTaps>,
     segments: SegmentFolder,
     keys: Arc<dyn DataKeyProvider>,
+    has_blocked_job: Arc<AtomicBool>,
     thread: JoinHandle<()>,
 }
 
 impl ArchiveWriter {
-    /// Starts the archive's thread. A gateway starts also while the disk is full or fails: writes
-    /// are tried again, and what cannot wait becomes a gap.
+    /// Starts the archive's thread. A gateway starts also while the disk is full, fails or
+    /// hangs: writes are tried again, and what cannot wait becomes a gap.
     pub fn start(
         settings: WriterConfig,
         keys: Arc<dyn DataKeyProvider>,
@@ -174,13 +184,8 @@ impl ArchiveWriter {
         keys: Arc<dyn DataKeyProvider>,
         on_gap: GapListener,
     ) -> Result<Self, StartError> {
-        let mut destination = Destination::new(&settings, on_gap);
-        let opened = match destination.open() {
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                return Err(StartError::Locked(error));
-            }
-            opened => opened,
-        };
+        let destination = Destination::new(&settings, on_gap);
+        let has_blocked_job = destination.has_blocked_job.clone();
         let (queue, receiver) = queue(settings.queue_bytes);
         let queue = Arc::new(queue);
         let backpressure = Arc::new(Backpressure::new(settings.rules.clone()));
@@ -189,26 +194,13 @@ impl ArchiveWriter {
             keys.clone(),
             backpressure.clone(),
         ));
-        let segments = SegmentFolder {
-            dir: settings.dir.clone(),
-            open: destination.open.clone(),
-            format: Arc::new(Mutex::new(settings.format)),
-            damage: Arc::default(),
-            damaged_segment: Arc::default(),
-            ledger_check: Arc::default(),
-            archived_devices: Arc::default(),
-            rewrapped: Arc::default(),
-            known: settings.known.clone(),
-            fault: destination.fault.clone(),
-            awaits_space: destination.awaits_space.clone(),
-            queue: queue.clone(),
-            backpressure: backpressure.clone(),
-        };
+        let segments = SegmentFolder::new(&settings, &destination, &queue, &backpressure);
         let resources = WorkerResources {
             keys: keys.clone(),
             backpressure,
             on_gap,
         };
+        let (report_lock, lock_report) = sync_channel(0);
         let body = move || {
             let _guard = AbortOnPanic;
             // A message would otherwise wait while this thread seals those before it.
@@ -216,15 +208,20 @@ impl ArchiveWriter {
                 tracing::info!(%error, "the archive's thread keeps the default scheduling policy");
             }
             receiver.attach();
-            run(destination, opened, &settings, receiver, resources);
+            run(destination, report_lock, &settings, receiver, resources);
         };
         let builder = std::thread::Builder::new().name("ward-archive".into());
         let thread = builder.spawn(body).map_err(StartError::Thread)?;
+
+        if let Ok(error) = lock_report.recv_timeout(limits::START_TIMEOUT) {
+            return Err(StartError::Locked(error));
+        }
         Ok(Self {
             queue,
             sink,
             segments,
             keys,
+            has_blocked_job,
             thread,
         })
     }
@@ -259,24 +256,43 @@ impl ArchiveWriter {
         answer
     }
 
+    /// Has [`stop`](Self::stop) leave the archive locked until this process has ended, because a
+    /// job that could not be stopped may still write there.
+    pub fn retain_lock(&self) {
+        self.has_blocked_job.store(true, Ordering::Release);
+    }
+
     /// Writes what there is, ends the flows that are open, and waits for the thread. Blocks, at
-    /// most for a moment beyond [`WriterConfig::stop_timeout`].
+    /// most for a moment beyond [`WriterConfig::stop_timeout`] and `answer_timeout`, unless the
+    /// spool's disk hangs too.
     pub fn stop(self) {
         self.queue.stop();
-        if self.thread.join().is_err() {
-            tracing::error!("the archive's thread has ended; the next start records gaps");
+
+        let join = move || Ok(self.thread.join().is_ok());
+        if !matches!(StoreThread::new(limits::JOIN_TIMEOUT).call(join), Ok(true)) {
+            tracing::error!("the archive was not closed; the next start records gaps");
         }
     }
 }
 
-/// Recovers, then works until the gateway stops.
+/// Recovers, then works until the gateway stops. It ends at once if another gateway has the lock,
+/// and the start still waits to learn that.
 fn run(
     mut destination: Destination,
-    opened: io::Result<()>,
+    report_lock: SyncSender<io::Error>,
     settings: &WriterConfig,
     receiver: QueueReceiver,
     resources: WorkerResources,
 ) {
+    let opened = match destination.open() {
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => match report_lock.send(error) {
+            Ok(()) => return,
+            Err(unsent) => Err(unsent.0),
+        },
+        opened => opened,
+    };
+    drop(report_lock);
+
     let Some(recovered) = recover(&mut destination, opened, settings, &receiver) else {
         return;
     };
@@ -297,18 +313,11 @@ fn recover(
     settings: &WriterConfig,
     receiver: &QueueReceiver,
 ) -> Option<Recovered> {
-    let first_dir = destination.dir().to_owned();
-    let mut failed_start = FailedStart::new(&first_dir, settings.state_dir.as_deref());
+    let mut failed_start = FailedStart::new(destination.folder(), settings.state_dir.as_deref());
     loop {
-        let dir = destination.dir();
         let recovered = opened.and_then(|()| {
-            let mut recovered = recovery::recover(dir, &settings.rules)?;
-            if failed_start.happened_before() {
-                recovered.note_missing_flows();
-            }
-            let since_ms = recovered.unclean_since_ms;
-            unclean_stop::set(dir, since_ms.unwrap_or(receiver.taken_until_ms()))?;
-            Ok(recovered)
+            let started_ms = receiver.taken_until_ms();
+            recover_folder(&destination.folder(), settings, &failed_start, started_ms)
         });
         let error = match recovered {
             Ok(recovered) => {
@@ -317,6 +326,11 @@ fn recover(
             }
             Err(error) => error,
         };
+        if destination.falls_back_after(&error) {
+            opened = Ok(());
+            continue;
+        }
+
         failed_start.mark();
         if receiver.stopping() {
             tracing::error!(%error, next_start_records_gap = failed_start.is_marked(),
@@ -330,6 +344,31 @@ fn recover(
         std::thread::park_timeout(limits::RETRY);
         opened = destination.open();
     }
+}
+
+/// Recovers a folder, and marks it as being written.
+fn recover_folder(
+    folder: &OutputFolder,
+    settings: &WriterConfig,
+    failed_start: &FailedStart,
+    started_ms: u64,
+) -> io::Result<Recovered> {
+    let dir = folder.dir.clone();
+    let rules = settings.rules.clone();
+    let mut recovered = folder
+        .thread
+        .call(move || recovery::recover(&dir, &rules))?;
+    if failed_start.happened_before() {
+        recovered.note_missing_flows();
+    }
+
+    // A call of its own, so that a late recovery leaves no mark, which would become a gap.
+    let dir = folder.dir.clone();
+    let since_ms = recovered.unclean_since_ms.unwrap_or(started_ms);
+    folder
+        .thread
+        .call(move || unclean_stop::set(&dir, since_ms))?;
+    Ok(recovered)
 }
 
 /// Ends the process when the archive's thread panics: a gateway that forwards and archives nothing,

@@ -14,6 +14,7 @@ use envelope::segment::{
     CommitMark, Entry, EntryBuffer, FlowOpened, RecordFields, SegmentFormat, SideCarKey, append,
 };
 use protocols::labels::MessageLabels;
+use sys::store_thread::StoreThread;
 
 use super::data_keys::ObjectKey;
 use super::limits::{COMMIT_BYTES, COMMIT_INTERVAL, COMMIT_KEYS, SEGMENT_KEYS, WRITE_BYTES};
@@ -21,12 +22,15 @@ use super::metrics;
 use super::open_segments::SharedOpenSegments;
 use super::origin::Origin;
 use super::runs::Runs;
-use super::segment_file::{PendingTruncation, SegmentFile, WriteError};
+use super::segment_file::{NewSegment, SegmentFile, WriteError};
+use super::truncation::PendingTruncation;
 
 /// Where segments are written: the archive or its spool.
 #[derive(Clone)]
 pub(super) struct OutputFolder {
     pub(super) dir: PathBuf,
+    /// Makes every call on that folder.
+    pub(super) thread: StoreThread,
     /// A segment that has grown beyond this is followed by another.
     pub(super) segment_bytes: u64,
     pub(super) open: SharedOpenSegments,
@@ -128,8 +132,21 @@ impl SegmentWriter {
         Ok(())
     }
 
-    /// Sets where the next segment begins.
+    /// Ends the open segment without any call on its folder. What is pending remains.
+    pub(super) fn abandon_segment(&mut self) {
+        if let Some(segment) = &self.segment {
+            self.truncation = Some(segment.truncation());
+            self.forget_segment();
+        }
+    }
+
+    pub(super) fn truncation(&self) -> Option<PendingTruncation> {
+        self.truncation
+    }
+
+    /// Sets where the next segment begins. A pending truncation is left to the caller.
     pub(super) fn continue_in(&mut self, folder: OutputFolder, next_sequence: u64) {
+        self.truncation = None;
         self.folder = folder;
         self.next_sequence = next_sequence;
         self.release_closed();
@@ -286,7 +303,10 @@ impl SegmentWriter {
         let Some(segment) = self.segment.as_mut().filter(|_| is_due) else {
             return Ok(());
         };
-        segment.write_ahead(self.pending.sealed(), &self.pending_keys)
+
+        let write = |entries: &_| segment.write_ahead(entries, &self.pending_keys);
+        let written = self.pending.share_sealed(write);
+        written.map_err(|error| self.note_failure(error))
     }
 
     /// Makes everything that was appended durable. That includes what was recorded before
@@ -310,23 +330,20 @@ impl SegmentWriter {
             self.marked = true;
         }
 
-        if let Some(truncation) = &self.truncation {
-            truncation.cut()?;
+        if let Some(truncation) = self.truncation {
+            let dir = self.folder.dir.clone();
+            self.folder.thread.call(move || truncation.apply(&dir))?;
             self.truncation = None;
             self.release_closed();
         }
-        match &mut self.segment {
-            Some(segment) => match segment.commit(self.pending.sealed(), &self.pending_keys) {
-                Ok(()) => {}
-                Err(WriteError::NotWritten(error)) => return Err(error),
-                Err(WriteError::NotSynced(error, truncation)) => {
-                    self.truncation = Some(truncation);
-                    self.forget_segment();
-                    return Err(error);
-                }
-            },
-            None => self.segment = Some(self.begin_segment(now_ms, open_flows())?),
-        }
+        let committed = match &mut self.segment {
+            Some(segment) => {
+                let commit = |entries: &_| segment.commit(entries, &self.pending_keys);
+                self.pending.share_sealed(commit)
+            }
+            None => self.begin_segment(now_ms, open_flows()),
+        };
+        committed.map_err(|error| self.note_failure(error))?;
 
         metrics::commit(self.pending.len(), begun.elapsed());
         let is_large = self.pending.len() >= WRITE_BYTES;
@@ -344,7 +361,7 @@ impl SegmentWriter {
         Ok(())
     }
 
-    fn begin_segment(&mut self, now_ms: u64, open_flows: OpenFlows) -> io::Result<SegmentFile> {
+    fn begin_segment(&mut self, now_ms: u64, open_flows: OpenFlows) -> Result<(), WriteError> {
         // Pending records may be of runs that began in a segment that had to be left.
         let mut entries = self.pending.earlier_runs();
         entries.extend_from_slice(self.pending.sealed());
@@ -360,12 +377,29 @@ impl SegmentWriter {
             ids.insert(key.data_key_id)
         }));
 
-        let dir = &self.folder.dir;
-        let format = self.pending.format();
-        let segment =
-            SegmentFile::create(dir, self.next_sequence, format, now_ms, &entries, &keys)?;
+        let new = NewSegment {
+            dir: self.folder.dir.clone(),
+            sequence: self.next_sequence,
+            format: self.pending.format(),
+            created_ms: now_ms,
+            entries,
+            keys,
+        };
+        self.segment = Some(SegmentFile::create(&self.folder.thread, new)?);
         self.next_sequence += 1;
-        Ok(segment)
+        Ok(())
+    }
+
+    /// Leaves a segment whose content is unknown.
+    fn note_failure(&mut self, error: WriteError) -> io::Error {
+        match error {
+            WriteError::NotWritten(error) => error,
+            WriteError::Unconfirmed(error, truncation) => {
+                self.truncation = Some(truncation);
+                self.forget_segment();
+                error
+            }
+        }
     }
 
     /// Runs end with their segment. Pending records take their slots into the next one.

@@ -16,8 +16,11 @@ use common::known_store::KnownStore;
 use common::ids::DeviceId;
 use common::status::Status;
 use envelope::segment::{SegmentFormat, Summary, segment_name};
+use sys::store_thread::StoreThread;
 
+use super::WriterConfig;
 use super::backpressure::Backpressure;
+use super::destination::Destination;
 use super::open_segments::{OpenSegments, SharedOpenSegments};
 use super::queue::{QueueSender, SegmentRequest};
 use crate::reader::{has_segment, segments_in};
@@ -30,6 +33,8 @@ pub struct SegmentFolder {
     /// The format that was last requested, so that repetitions do not fill the queue.
     pub(super) format: Arc<Mutex<SegmentFormat>>,
     pub(super) known: Option<KnownStore>,
+    /// Checks the folder for the jobs. They do not use the writer's thread, which they would delay.
+    pub(super) checks: StoreThread,
     pub(super) fault: Arc<ArcSwapOption<String>>,
     /// The lost files that the rewrap job has found.
     pub(super) damage: Arc<ArcSwapOption<String>>,
@@ -47,6 +52,30 @@ pub struct SegmentFolder {
 }
 
 impl SegmentFolder {
+    pub(super) fn new(
+        settings: &WriterConfig,
+        destination: &Destination,
+        queue: &Arc<QueueSender>,
+        backpressure: &Arc<Backpressure>,
+    ) -> Self {
+        Self {
+            dir: settings.dir.clone(),
+            open: destination.open.clone(),
+            format: Arc::new(Mutex::new(settings.format)),
+            damage: Arc::default(),
+            damaged_segment: Arc::default(),
+            ledger_check: Arc::default(),
+            archived_devices: Arc::default(),
+            rewrapped: Arc::default(),
+            known: settings.known.clone(),
+            checks: StoreThread::new(settings.answer_timeout),
+            fault: destination.fault.clone(),
+            awaits_space: destination.awaits_space.clone(),
+            queue: queue.clone(),
+            backpressure: backpressure.clone(),
+        }
+    }
+
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir
@@ -115,7 +144,7 @@ impl SegmentFolder {
 
     fn is_known(&self) -> bool {
         let known = self.known.as_ref();
-        known.is_none_or(|known| known.check().is_ok())
+        known.is_none_or(|known| known.check_on(&self.checks).is_ok())
     }
 
     /// Which segments the archive's thread may still write; `None` until it has read the folder.
@@ -209,9 +238,6 @@ impl SegmentFolder {
         }
     }
 }
-
-/// Prevents that two gateways write into one folder.
-pub(super) const LOCK: &str = "lock";
 
 /// The anchor job checks every second.
 const LEDGER_CHECK_AGE_MAX: Duration = Duration::from_secs(60);

@@ -7,9 +7,11 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use common::known_store::unless_absent;
 use envelope::segment::{Series, segment_name, side_car_name};
 
 use super::segment_file::{NEW_FILES, UNFINISHED, check_headroom};
+use super::truncation::PendingTruncation;
 use super::writers::NewestSegments;
 use crate::reader::{ItemReader, SPOOL, segments_in};
 
@@ -20,6 +22,7 @@ pub fn spool_dir(identity_dir: &Path) -> PathBuf {
     identity_dir.join(SPOOL)
 }
 
+#[derive(Clone)]
 pub(super) struct Spool {
     pub(super) dir: PathBuf,
 }
@@ -51,6 +54,36 @@ impl Spool {
         sys::file::write_atomic(&self.dir.join(ACCEPTED), b"", 0o600)
     }
 
+    /// Records what the archive may have after its last commits. The spool gets those entries.
+    pub(super) fn set_truncations(
+        &self,
+        truncations: impl Iterator<Item = PendingTruncation>,
+    ) -> io::Result<()> {
+        let lines: String = truncations.map(|truncation| truncation.line()).collect();
+        if lines.is_empty() {
+            return Ok(());
+        }
+        sys::file::write_atomic(&self.dir.join(TRUNCATIONS), lines.as_bytes(), 0o600)
+    }
+
+    pub(super) fn has_truncations(&self) -> bool {
+        self.dir.join(TRUNCATIONS).exists()
+    }
+
+    /// Cuts that off. The caller has the archive's lock, so no late write can follow.
+    pub(super) fn apply_truncations(&self, archive: &Path) -> io::Result<()> {
+        let path = self.dir.join(TRUNCATIONS);
+        let Some(lines) = unless_absent(fs::read_to_string(&path))? else {
+            return Ok(());
+        };
+
+        for truncation in lines.lines().filter_map(PendingTruncation::parse) {
+            // An accepted copy may lack the segment.
+            unless_absent(truncation.apply(archive))?;
+        }
+        fs::remove_file(path)
+    }
+
     /// When its oldest segment was begun.
     pub(super) fn since_ms(&self) -> Option<u64> {
         let begun_ms = |sequences: &Vec<u64>| {
@@ -73,19 +106,24 @@ impl Spool {
         Ok(bytes >= disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
-    /// Moves segments of different series behind the `newest` ones of `archive`, and updates those.
-    /// After an error or a crash it can be called again.
-    pub(super) fn move_segments(
+    /// Copies segments of different series behind the `newest` ones of `archive`, and returns its
+    /// newest ones after that. After an error, a timeout or a crash it can be called again.
+    pub(super) fn copy_segments(
         &self,
         sequences: &[u64],
         archive: &Path,
-        newest: &mut NewestSegments,
-    ) -> io::Result<()> {
-        // All stay until all are copied: after a crash, only the spool is searched for open flows.
+        mut newest: NewestSegments,
+    ) -> io::Result<NewestSegments> {
         for sequence in sequences {
-            let number = self.copy_segment(*sequence, archive, newest)?;
+            let number = self.copy_segment(*sequence, archive, &newest)?;
             newest.add(number);
         }
+        Ok(newest)
+    }
+
+    /// Called once all of them are copied: after a crash, only the spool is searched for open
+    /// flows.
+    pub(super) fn remove_segments(&self, sequences: &[u64]) -> io::Result<()> {
         for sequence in sequences {
             fs::remove_file(self.dir.join(segment_name(*sequence)))?;
             sys::file::sync_dir(&self.dir)?;
@@ -114,7 +152,15 @@ impl Spool {
             .filter(is_copy)
             .unwrap_or(newest.next(series));
 
-        let bytes = fs::metadata(&segment)?.size() + fs::metadata(&side_car)?.size();
+        // A slow share finishes a copy after its timeout, and would never finish it in time.
+        let segment_bytes = fs::metadata(&segment)?.size();
+        let copied = fs::metadata(archive.join(segment_name(number)));
+        if newest.of(series) == Some(number) && copied.is_ok_and(|it| it.size() == segment_bytes) {
+            sys::file::sync_dir(archive)?;
+            return Ok(number);
+        }
+
+        let bytes = segment_bytes + fs::metadata(&side_car)?.size();
         check_headroom(archive, bytes as usize, NEW_FILES)?;
 
         // The side-car comes first, as when a segment is begun.
@@ -144,3 +190,4 @@ fn copy(from: &Path, dir: &Path, name: &str) -> io::Result<()> {
 
 const ACCEPTED: &str = "accepted";
 const PREDECESSOR: &str = "predecessor";
+const TRUNCATIONS: &str = "truncations";

@@ -11,6 +11,7 @@ use super::WriterConfig;
 use super::limits::COMMIT_BYTES;
 use super::segment::{OpenFlows, OutputFolder, SegmentWriter};
 use super::series::SeriesPlan;
+use super::truncation::PendingTruncation;
 
 pub(super) struct SeriesWriters {
     format: SegmentFormat,
@@ -70,6 +71,11 @@ impl SeriesWriters {
         self.writers
             .values_mut()
             .try_for_each(SegmentWriter::leave_segment)
+    }
+
+    /// What must be cut off in the folder before anything follows there.
+    pub(super) fn truncations(&self) -> impl Iterator<Item = PendingTruncation> + '_ {
+        self.writers.values().filter_map(SegmentWriter::truncation)
     }
 
     /// The series that have a segment in the folder, except the default one.

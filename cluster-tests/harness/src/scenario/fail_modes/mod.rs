@@ -183,7 +183,8 @@ fn expected(cause: Cause, device: &str) -> (Outcome, Outcome, Option<&'static st
     let is_strange = !DEVICES.contains(&device);
     match cause {
         Cause::KmsPaused | Cause::KmsKilled if is_strange && must_be_archived => WAITS,
-        Cause::DiskFull | Cause::DiskSlow if must_be_archived => WAITS,
+        // The spool takes over from a disk that hangs.
+        Cause::DiskFull if must_be_archived => WAITS,
         Cause::KmsPaused | Cause::KmsKilled | Cause::DiskFull | Cause::DiskSlow => {
             (Outcome::Answered, Outcome::Answered, None)
         }

@@ -5,6 +5,7 @@
 //! It only saves time: wherever it fails, the closed segment is read from its beginning.
 
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use envelope::segment::{SegmentFormat, Summary, segment_name};
@@ -30,6 +31,8 @@ pub(super) const FORMAT_1_ENTRIES_MAX: usize = 16_384;
 pub(super) struct Follower {
     sequence: u64,
     scanner: Option<Scanner>,
+    /// Of the file that the scanner reads.
+    inode: u64,
     /// How many more entries the scanner may read while the segment is open.
     entries_left: usize,
     /// The length of the file at the last step.
@@ -58,14 +61,21 @@ impl Follower {
     }
 
     /// The scan of a segment that is now closed, if it was followed and is whole.
-    pub(super) fn finish(&mut self, sequence: u64) -> Option<SegmentScan> {
+    pub(super) fn finish(&mut self, dir: &Path, sequence: u64) -> Option<SegmentScan> {
         let scanner = self.scanner.take_if(|_| self.sequence == sequence)?;
+
+        // A segment whose creation had timed out is replaced by another.
+        let file = dir.join(segment_name(sequence)).metadata().ok()?;
+        if file.ino() != self.inode {
+            return None;
+        }
         scanner.finish().ok().filter(|it| it.damaged_at.is_none())
     }
 
     fn read(&mut self, dir: &Path, before: Option<&Summary>) -> io::Result<bool> {
         let path = dir.join(segment_name(self.sequence));
-        let length = path.metadata()?.len();
+        let file = path.metadata()?;
+        let length = file.len();
         if length >= self.length + TRANSFER_BYTES_MIN {
             self.transfer_end = length;
         }
@@ -79,6 +89,7 @@ impl Follower {
             Some(scanner) => scanner,
             none => {
                 self.entries_left = entries_max(ItemReader::open(&path)?.format());
+                self.inode = file.ino();
                 none.insert(Scanner::open(dir, self.sequence, before)?)
             }
         };

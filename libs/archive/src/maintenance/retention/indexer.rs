@@ -45,7 +45,7 @@ impl Indexer {
     /// cannot be read.
     pub(super) fn content(&mut self, dir: &Path, sequence: u64) -> Option<SegmentContent> {
         let follower = self.followers.get_mut(&Series::of(sequence));
-        let followed = follower.and_then(|follower| follower.finish(sequence));
+        let followed = follower.and_then(|follower| follower.finish(dir, sequence));
         let before = summary_before(&self.last_done, sequence);
         index::content(dir, sequence, before, followed)
     }

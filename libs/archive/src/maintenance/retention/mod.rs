@@ -36,6 +36,7 @@ use common::confirmed_time::ConfirmedClock;
 pub(crate) use delete::is_held;
 pub(super) use ledger::sync_ledger;
 use sign::Signer;
+use sys::store_thread::StoreThread;
 use tokio::sync::watch;
 use work::RetentionWorker;
 
@@ -60,10 +61,13 @@ impl RetentionClock {
     /// The clock that is stored in `state_dir`, for the archive in `archive_dir`.
     #[must_use]
     pub fn open(state_dir: &Path, archive_dir: &Path) -> Self {
-        let ledger = archive_dir.join(LEDGER).metadata().ok();
-        let newest_ms = ledger.and_then(|it| u64::try_from(it.mtime()).ok()?.checked_mul(1_000));
+        let path = archive_dir.join(LEDGER);
+        let newest_ms = || {
+            let ledger = StoreThread::default().call(move || path.metadata()).ok()?;
+            u64::try_from(ledger.mtime()).ok()?.checked_mul(1_000)
+        };
         Self {
-            confirmed: ConfirmedClock::open(state_dir, newest_ms),
+            confirmed: ConfirmedClock::open_with(state_dir, newest_ms),
             postponed: Arc::default(),
         }
     }

@@ -13,6 +13,7 @@ use crate::writer::tests::fixture::{FORMAT_2, FORMATS, TestKeys, leased_origin};
 fn writer(dir: &Path, format: SegmentFormat) -> SegmentWriter {
     let folder = OutputFolder {
         dir: dir.to_owned(),
+        thread: StoreThread::inline(),
         segment_bytes: u64::MAX,
         open: SharedOpenSegments::default(),
     };

@@ -11,7 +11,7 @@ use crate::reader::{Direction, Filter, known_archive};
 use crate::writer::{accept_archive, spool_dir};
 
 /// A running archive with message 0.
-fn used(format: SegmentFormat) -> TestArchive {
+pub(super) fn used(format: SegmentFormat) -> TestArchive {
     let rig = TestArchive::start_with(|settings| {
         settings.format = format;
         let home = settings.dir.parent().unwrap();
@@ -21,35 +21,35 @@ fn used(format: SegmentFormat) -> TestArchive {
     rig
 }
 
-fn send(rig: &TestArchive, number: usize) {
+pub(super) fn send(rig: &TestArchive, number: usize) {
     let mut flow = rig.open(Protocol::Hl7);
     flow.taps.to_service.record(&message(number));
     rig.close(flow);
     rig.flush();
 }
 
-fn unmount(rig: &TestArchive) {
+pub(super) fn unmount(rig: &TestArchive) {
     fs::rename(rig.path(), rig.path().with_extension("away")).unwrap();
     fs::create_dir(rig.path()).unwrap();
 }
 
 /// Fails if anything was written below the mount point.
-fn mount(rig: &TestArchive) {
+pub(super) fn mount(rig: &TestArchive) {
     fs::rename(rig.path().with_extension("away"), rig.path()).unwrap();
 }
 
-fn wait_for_fault(rig: &TestArchive, text: &str) {
+pub(super) fn wait_for_fault(rig: &TestArchive, text: &str) {
     let segments = rig.running().segments();
     until(text, || segments.fault().filter(|it| it.contains(text)));
     assert!(!segments.is_available());
 }
 
-fn wait_until_available(rig: &TestArchive) {
+pub(super) fn wait_until_available(rig: &TestArchive) {
     let segments = rig.running().segments();
     until("the archive", || segments.is_available().then_some(()));
 }
 
-fn check_messages(rig: &TestArchive, numbers: &[usize], gaps: usize) {
+pub(super) fn check_messages(rig: &TestArchive, numbers: &[usize], gaps: usize) {
     wait_until_available(rig);
     rig.flush();
 

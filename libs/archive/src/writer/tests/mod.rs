@@ -7,6 +7,7 @@ mod exchanges;
 mod fail_modes;
 pub(crate) mod fixture;
 mod gaps;
+mod hanging;
 mod keys;
 mod labels;
 mod missing;

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use envelope::segment::Series;
+use sys::store_thread::is_timeout;
 use tokio::sync::oneshot;
 
 use super::Worker;
@@ -102,6 +103,14 @@ impl Worker {
 
     /// Tries each series that is awaited or due, and returns the first error.
     fn commit_each(&mut self, is_due: impl Fn(&SegmentWriter) -> bool) -> io::Result<()> {
+        match self.commit_each_once(&is_due) {
+            // The second attempt goes to the spool. A stop has no time left for a later one.
+            Err(error) if is_timeout(&error) => self.commit_each_once(&is_due),
+            committed => committed,
+        }
+    }
+
+    fn commit_each_once(&mut self, is_due: impl Fn(&SegmentWriter) -> bool) -> io::Result<()> {
         self.prepare()?;
         let until_ms = self.appended_until_ms();
 

@@ -112,6 +112,18 @@ fn followed() -> (TestArchive, RetentionWorker) {
     (rig, job)
 }
 
+#[test]
+fn what_was_read_of_a_segment_that_is_replaced_does_not_count() {
+    let (rig, _) = followed();
+    let mut follower = Follower::default();
+    follower.follow(&rig.path(), 2, None);
+
+    let copy = rig.path().join("copy");
+    std::fs::copy(rig.path().join(segment_name(1)), &copy).unwrap();
+    std::fs::rename(copy, rig.path().join(segment_name(2))).unwrap();
+    assert!(follower.finish(&rig.path(), 2).is_none());
+}
+
 // Mutation: the closed segment is read again from its beginning.
 #[test]
 fn a_large_transfer_is_read_once_and_gets_the_index_that_a_later_scan_makes() {
@@ -203,8 +215,8 @@ fn a_segment_that_fills_slowly_is_not_read_while_it_is_open() {
     sees_all_at_once.follow(&rig.path(), 1, None);
     rig.end_segment();
 
-    assert!(follower.finish(1).is_none());
-    assert!(sees_all_at_once.finish(1).is_some());
+    assert!(follower.finish(&rig.path(), 1).is_none());
+    assert!(sees_all_at_once.finish(&rig.path(), 1).is_some());
 }
 
 // Mutation: the index has entries that a failed sync has cut off.
