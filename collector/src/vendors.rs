@@ -7,6 +7,7 @@ use std::path::Path;
 
 use common::error::Error;
 use common::reason::Reason;
+use sys::store_thread::StoreThread;
 
 use crate::limits::VENDOR_FILE_BYTES_MAX;
 
@@ -56,7 +57,15 @@ impl Vendors {
     }
 
     fn read(&mut self, path: &Path) -> std::io::Result<()> {
-        let file = File::open(path)?.take(VENDOR_FILE_BYTES_MAX);
+        // The settings may name a file on a share.
+        let path = path.to_owned();
+        let content = StoreThread::default().call(move || {
+            let mut content = Vec::new();
+            let mut file = File::open(path)?.take(VENDOR_FILE_BYTES_MAX);
+            file.read_to_end(&mut content).map(|_| content)
+        })?;
+
+        let file = content.as_slice();
         let mut reader = csv::ReaderBuilder::new().flexible(true).from_reader(file);
         for row in reader.byte_records() {
             let row = row?;

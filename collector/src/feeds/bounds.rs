@@ -62,7 +62,11 @@ impl FeedBounds {
         };
         let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
         let found = real(folder);
-        if (permitted.folders.iter()).any(|it| found.starts_with(real(it))) {
+
+        // The folder's own entry comes first: another one may be on a share that hangs.
+        let mut entries: Vec<_> = permitted.folders.iter().collect();
+        entries.sort_by_key(|entry| !folder.starts_with(entry) && !found.starts_with(entry));
+        if entries.iter().any(|it| found.starts_with(real(it))) {
             return Ok(());
         }
         Err(outside(&folder.display().to_string(), "folders"))

@@ -3,12 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
 use common::backoff::Backoff;
 use common::error::Error;
-use tokio::time::sleep;
+use common::known_store::NO_ANSWER_REMEDY;
+use sys::store_thread::TIMEOUT;
+use tokio::time::{sleep, timeout};
 
 use super::audit::{NodeLog, read_after};
 use super::blocking::blocking;
@@ -53,12 +56,7 @@ impl Delivery {
             let Err(error) = Box::pin(self.deliver(&mut sink)).await;
             self.restart(&mut sink);
             self.store_sent().await;
-            let destination = &self.destination.config.name;
-            let problem = error.to_string();
-            count_failures(destination, 1);
-            if (self.destination.progress().problem.replace(problem)).is_none() {
-                tracing::warn!(destination, "records are not delivered: {error}");
-            }
+            report(&self.destination, &error.to_string());
             sleep(self.backoff.next_pause()).await;
         }
     }
@@ -85,7 +83,8 @@ impl Delivery {
                 }
                 if let Some((records, cursor)) = entries.take(sink.capacity()) {
                     is_idle = false;
-                    sink.send(&records, (stream.to_string(), cursor)).await?;
+                    let sending = sink.send(&records, (stream.to_string(), cursor));
+                    report_hanging(&self.destination, sending).await?;
                     self.note_sent(stream, &records).await;
                     self.store_delivered(sink.confirm().await?).await?;
                 }
@@ -225,6 +224,30 @@ impl Delivery {
         let save = Arc::clone(&self.save);
         let name = self.destination.config.name.clone();
         blocking(move || save(&name, &cursors)).await
+    }
+}
+
+/// Awaits a write, and reports a folder that does not answer. The write is not given up: it takes
+/// effect when the folder is back, and a second one would repeat its records.
+async fn report_hanging<F: Future>(destination: &Destination, sending: F) -> F::Output {
+    let mut sending = pin!(sending);
+    if let Some(folder) = destination.config.folder() {
+        if let Ok(sent) = timeout(TIMEOUT, &mut sending).await {
+            return sent;
+        }
+        let problem = format!("{} does not answer: {NO_ANSWER_REMEDY}", folder.display());
+        report(destination, &problem);
+    }
+    sending.await
+}
+
+fn report(destination: &Destination, problem: &str) {
+    let name = &destination.config.name;
+    count_failures(name, 1);
+
+    let former = destination.progress().problem.replace(problem.to_owned());
+    if former.is_none() {
+        tracing::warn!(destination = name, "records are not delivered: {problem}");
     }
 }
 

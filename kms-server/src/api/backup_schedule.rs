@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use common::backup_warning::BackupWarning;
 use common::generation::Generation;
 use common::status::Status;
+use sys::store_thread::is_timeout;
 use ward_proto::peer::v1::BackupReport;
 
 use crate::api::context::NodeContext;
@@ -109,7 +110,7 @@ pub(crate) fn status(node: &NodeContext) -> Option<Status> {
 }
 
 /// Lists the target, and writes to it unless that has succeeded within `probe_age_max`. Returns
-/// whether it works. One check runs at a time, so a share that hangs blocks only one thread.
+/// whether it works.
 pub(crate) async fn check_target(node: &Arc<NodeContext>, probe_age_max: Duration) -> bool {
     let mut probed = Arc::clone(&node.backups.probed).lock_owned().await;
     let node = Arc::clone(node);
@@ -117,14 +118,35 @@ pub(crate) async fn check_target(node: &Arc<NodeContext>, probe_age_max: Duratio
     blocking(move || {
         let began = sys::clock::monotonic();
         let recent = probed.filter(|at| at.elapsed() < probe_age_max);
-        let result = probe(&node, recent);
+        let own = Arc::clone(&node);
+        let result = node.backups.checking.call(move || probe(&own, recent));
         *probed = result.as_ref().ok().copied();
 
-        let failure = result.err().map(|error| error.to_string());
+        let failure = match result {
+            Ok(_) => None,
+            Err(error) if is_timeout(&error) && !node.backups.has_store() => {
+                Some(report_no_answer(&node))
+            }
+            Err(error) => Some(error.to_string()),
+        };
         node.backups.record_check(TargetCheck { began, failure });
         probed.is_some()
     })
     .await
+}
+
+/// The jobs that use the target are blocked, and report nothing. Returns the sentence.
+fn report_no_answer(node: &NodeContext) -> String {
+    let sentence = node.backups.no_answer();
+    let former = node.backups.last_check().and_then(|check| check.failure);
+    if former.as_ref() != Some(&sentence) {
+        tracing::error!("{sentence}");
+    }
+
+    if node.leads() {
+        node.backups.fail_round(sentence.clone());
+    }
+    sentence
 }
 
 /// Returns when a probe was last written. Blocking.

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::known_store::{StoreFault, StoreKind};
+use sys::store_thread::StoreThread;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::sleep;
 use ward_proto::peer::v1::BackupReport;
@@ -24,6 +26,8 @@ pub(crate) struct NodeBackups {
     continuity: Mutex<Continuity>,
     /// When a probe was last written to the target. Locked during a check.
     pub(crate) probed: Arc<tokio::sync::Mutex<Option<Instant>>>,
+    /// Makes the checks. While one is blocked, the target counts as missing.
+    pub(crate) checking: StoreThread,
     check: Mutex<Option<TargetCheck>>,
     reports: Mutex<BTreeMap<NodeId, BackupReport>>,
     series: Mutex<KeySeries>,
@@ -40,8 +44,15 @@ impl NodeBackups {
         known_target: KnownTarget,
         replica: Replica,
     ) -> Self {
+        // The requests to a store have their own timeouts.
+        let checking = match schedule.as_ref().map(|schedule| &schedule.target) {
+            Some(TargetSettings::Folder(_)) => StoreThread::new(FOLDER_TIMEOUT),
+            Some(TargetSettings::Store(_)) | None => StoreThread::inline(),
+        };
+
         Self {
             schedule,
+            checking,
             known_target,
             replica,
             streams: Arc::new(Semaphore::new(STREAMS_MAX)),
@@ -74,9 +85,13 @@ impl NodeBackups {
         *lock(&self.round_began) = Some(sys::clock::monotonic());
     }
 
-    /// Requests a round at once, and waits for the end of one. That may have begun before.
+    /// Requests a round at once, and waits for the end of one. That may have begun before. No round
+    /// ends while the target hangs, so that is not waited for.
     pub(crate) async fn force_round(&self) {
         let ended = self.round_ended.notified();
+        if self.checking.is_blocked() {
+            return;
+        }
         self.now.notify_one();
         ended.await;
     }
@@ -102,6 +117,10 @@ impl NodeBackups {
 
     /// As [`open_target`](Self::open_target), with the epoch of its mark if it has one.
     pub(crate) fn open_with_epoch(&self) -> std::io::Result<(Target, Option<u64>)> {
+        if self.checking.is_blocked() {
+            return Err(std::io::Error::other(self.no_answer()));
+        }
+
         let schedule = self.schedule.as_ref();
         let target = Target::open(&schedule.ok_or(std::io::ErrorKind::NotFound)?.target)?;
 
@@ -130,6 +149,17 @@ impl NodeBackups {
         if works && former.is_some_and(|it| it.failure.is_some()) {
             self.save_soon();
         }
+    }
+
+    /// The sentence for a target that hangs.
+    pub(crate) fn no_answer(&self) -> String {
+        StoreKind::Backups.sentence(self.target(), &StoreFault::NoAnswer)
+    }
+
+    /// Records that the job's round cannot end, which the job itself does not notice.
+    pub(crate) fn fail_round(&self, failure: String) {
+        self.set_failure(failure);
+        self.round_ended.notify_waiters();
     }
 
     /// The last report of another member. It still counts while that member is down.
@@ -217,6 +247,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// A check may have to wait behind the writes of a full backup.
+const FOLDER_TIMEOUT: Duration = Duration::from_secs(10);
 const STREAMS_MAX: usize = 2;
 const SOON: Duration = Duration::from_secs(1);
 

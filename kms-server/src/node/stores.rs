@@ -4,8 +4,9 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use common::known_store::{Found, Known, KnownStore, StoreKind, unless_absent};
+use common::known_store::{Found, Known, KnownStore, StoreFault, StoreKind, unless_absent};
 use common::status::Status;
+use sys::store_thread::{StoreThread, is_timeout};
 
 use crate::api::context::NodeContext;
 use crate::audit::{LineStamp, first_sequence};
@@ -30,8 +31,20 @@ pub fn audit_log(data_dir: &Path) -> KnownStore {
 /// # Errors
 /// The node knows another target at this location, or this one cannot be read.
 pub fn is_known_target(data_dir: &Path, target: &TargetSettings) -> io::Result<bool> {
-    let epoch = known_target(data_dir)?.check(&Target::open(target)?)?;
-    Ok(epoch.is_some())
+    let known = known_target(data_dir)?;
+    let settings = target.clone();
+    let check = move || Ok(known.check(&Target::open(&settings)?)?.is_some());
+
+    let TargetSettings::Folder(dir) = target else {
+        return check();
+    };
+    match StoreThread::default().call(check) {
+        Err(error) if is_timeout(&error) => {
+            let sentence = StoreKind::Backups.sentence(dir.display(), &StoreFault::NoAnswer);
+            Err(io::Error::new(error.kind(), sentence))
+        }
+        checked => checked,
+    }
 }
 
 /// Lets that cluster use this target, although it lacks the listed backups, and no former one.
