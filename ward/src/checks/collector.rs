@@ -3,11 +3,12 @@
 use std::net::TcpListener;
 use std::path::Path;
 
-use collector::{Config, LOCK_FILE, Vendors, check_destination, check_store};
-use common::known_store::StoreFault;
+use collector::{Config, DestinationConfig, LOCK_FILE, Vendors, check_destination, check_store};
+use common::known_store::{NO_ANSWER_REMEDY, StoreFault};
 use common::text::size;
 use net::identity::{IdentityDir, Role};
 
+use super::hanging::hangs;
 use super::service::{Service, UsedPaths};
 use super::stores;
 use crate::host::checks::{self, Process};
@@ -29,6 +30,9 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         }
     };
     list_paths(paths, &config);
+    if paths.report_hanging(&mut report) {
+        return report;
+    }
 
     report.ok("settings", format!("{} is understood", path.display()));
     identity(&mut report, &config.identity_dir);
@@ -43,12 +47,7 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         Err(error) => report.error("oui_file", &error),
     }
     for destination in &config.siem {
-        let subject = format!("siem {}", destination.name);
-        let address = destination.address();
-        match check_destination(destination) {
-            Ok(()) => report.ok(subject, format!("the files for {address} can be used")),
-            Err(error) => report.error(subject, &error),
-        }
+        siem(&mut report, paths, destination);
     }
     let runs = Process::of(&config.data_dir.join(LOCK_FILE), path);
     for (name, address) in [("listen", Some(config.listen)), ("ops.listen", config.ops)] {
@@ -73,9 +72,23 @@ fn list_paths(paths: &mut UsedPaths, config: &Config) {
         for file in destination.pem_files() {
             paths.reads("siem", file);
         }
-        if let Some(folder) = destination.folder() {
-            paths.writes("siem", folder);
+    }
+}
+
+fn siem(report: &mut Report, paths: &mut UsedPaths, destination: &DestinationConfig) {
+    let subject = format!("siem {}", destination.name);
+    if let Some(folder) = destination.folder() {
+        paths.writes("siem", folder);
+        if hangs(folder) {
+            let finding = format!("{} does not answer", folder.display());
+            return report.fail(subject, finding, NO_ANSWER_REMEDY);
         }
+    }
+
+    let address = destination.address();
+    match check_destination(destination) {
+        Ok(()) => report.ok(subject, format!("the files for {address} can be used")),
+        Err(error) => report.error(subject, &error),
     }
 }
 

@@ -10,6 +10,7 @@ use gateway_proxy::socket::{self, SocketKind, udp};
 use net::identity::{IdentityDir, Role as SpiffeRole};
 use rustix::thread::CapabilitySet;
 
+use super::hanging::hangs;
 use super::service::{Service, UsedPaths};
 use super::{stores, tls};
 use crate::gateway_socket::Running;
@@ -34,6 +35,10 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         }
     };
     list_paths(paths, &written);
+    if paths.report_hanging(&mut report) {
+        return report;
+    }
+    list_archive_paths(paths, &written);
 
     identity(&mut report, &written);
     if written.state_dir.exists() {
@@ -72,7 +77,10 @@ fn list_paths(paths: &mut UsedPaths, written: &ConfigFile) {
     for path in tls::paths(written) {
         paths.reads("tls", path);
     }
+}
 
+/// The gateway starts without these.
+fn list_archive_paths(paths: &mut UsedPaths, written: &ConfigFile) {
     let configured = written.archive.as_ref();
     let Some(archive) = configured.filter(|archive| archive.mode == ArchiveMode::On) else {
         return;
@@ -255,7 +263,8 @@ fn servers(report: &mut Report, written: &ConfigFile) {
     }
     let configured = written.archive.as_ref();
     if let Some(archive) = configured.filter(|archive| archive.mode == ArchiveMode::On) {
-        if archive.dir.exists() {
+        // The check of the stores reports one that hangs.
+        if !hangs(&archive.dir) && archive.dir.exists() {
             checks::folder(report, "archive.dir", &archive.dir);
         }
         if let Some(store) = &archive.store {

@@ -5,12 +5,14 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use archive::reader::{S3Store, StoreSettings};
+use common::known_store::{NO_ANSWER_REMEDY, StoreFault, StoreKind};
 use kms_server::Config;
 use kms_server::backup::TargetSettings;
 use kms_server::config::{ConfigFile, SealSection};
 use kms_server::node::stores::{audit_log, is_known_target};
 use kms_server::seal::{FileSeal, TokenSettings};
 
+use super::hanging::hangs;
 use super::service::{Service, UsedPaths};
 use super::stores;
 use crate::host::checks::{self, Process};
@@ -32,6 +34,9 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         }
     };
     list_paths(paths, &file);
+    if paths.report_hanging(&mut report) {
+        return report;
+    }
 
     let problems = Config::problems(&file);
     if problems.is_empty() {
@@ -71,7 +76,11 @@ fn list_paths(paths: &mut UsedPaths, file: &ConfigFile) {
 
     let Some(backup) = &file.backup else { return };
     // The node starts while its share is missing, which has a warning of its own.
-    if let Some(folder) = backup.folder.as_ref().filter(|folder| folder.exists()) {
+    if let Some(folder) = backup
+        .folder
+        .as_ref()
+        .filter(|it| !hangs(it) && it.exists())
+    {
         paths.writes("backup.folder", folder);
     }
     if let Some(store) = &backup.store {
@@ -99,7 +108,7 @@ fn ports(report: &mut Report, path: &Path, file: &ConfigFile) {
 fn known_folder(report: &mut Report, data_dir: &Path, folder: &Path) {
     // Other checks report a missing folder or membership.
     let is_member = matches!(kms_server::node::given(data_dir), Ok(Some(_)));
-    if !is_member || !folder.is_dir() {
+    if !is_member || hangs(folder) || !folder.is_dir() {
         return;
     }
 
@@ -193,6 +202,11 @@ fn token(report: &mut Report, settings: &TokenSettings) {
 /// The node runs without its target, so this is no failure.
 fn backup_folder(report: &mut Report, folder: &Path) {
     let shown = folder.display();
+    if hangs(folder) {
+        let finding = StoreKind::Backups.cause(shown, &StoreFault::NoAnswer);
+        return report.warn("backup.folder", finding, NO_ANSWER_REMEDY);
+    }
+
     match rustix::fs::access(folder, rustix::fs::Access::WRITE_OK) {
         Ok(()) => report.ok("backup.folder", format!("{shown} is writable")),
         Err(error) => report.warn(

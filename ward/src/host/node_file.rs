@@ -54,7 +54,7 @@ path = {seal}
 
 # Scheduled backups, which the leader writes: give every node the same target, on another machine.
 # Changes between two full backups follow as increments. Archive segments are not included.
-# Another folder needs ReadWritePaths= in the unit: systemctl edit ward-node
+# A folder outside /mnt needs ReadWritePaths= in the unit: systemctl edit ward-node
 # [backup]
 # folder = \"/mnt/ward-backups\"
 # every_hours = 24

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::mounts::{self, Mode};
 use super::unit::Unit;
+use crate::checks::hanging::hangs;
 use crate::report::Report;
 
 pub(super) fn report(report: &mut Report, other: &Unit, secrets: &[PathBuf]) {
@@ -17,7 +18,10 @@ pub(super) fn report(report: &mut Report, other: &Unit, secrets: &[PathBuf]) {
 
     // A folder that was made or replaced after the start is visible, whatever the unit says.
     let root = format!("/proc/{pid}/root");
-    for secret in secrets.iter().filter(|secret| secret.exists()) {
+    for secret in secrets
+        .iter()
+        .filter(|secret| !hangs(secret) && secret.exists())
+    {
         let secret = mounts::resolve(secret);
         let path = secret.display();
         let mode = mounts::deciding(other, &secret).map(|mount| mount.mode);

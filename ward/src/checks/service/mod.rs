@@ -5,6 +5,7 @@ mod account;
 mod hidden;
 mod mounts;
 mod paths;
+mod shares;
 mod unit;
 
 use std::collections::BTreeSet;
@@ -54,6 +55,7 @@ impl Service {
             report.excuse(unit.capabilities());
         }
         paths.check_unit(&mut report, unit);
+        shares::report(&mut report, unit);
 
         let others = units.iter().flatten().filter(|it| it.name() != unit.name());
         for other in others {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::unit::Unit;
+use crate::checks::hanging::hangs;
 
 /// Of two for the same path, the later one applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,9 +42,13 @@ pub(super) fn deciding(unit: &Unit, path: &Path) -> Option<Mount> {
     })
 }
 
-/// The absolute path without links, as far as it exists.
+/// The absolute path without links, as far as it exists. One that hangs stays as it is.
 pub(super) fn resolve(path: &Path) -> PathBuf {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    if hangs(&path) {
+        return path;
+    }
+
     let resolved = path.ancestors().find_map(|above| {
         let mut real = above.canonicalize().ok()?;
         real.extend(path.strip_prefix(above).ok()?);
@@ -78,7 +83,8 @@ fn listed(unit: &Unit) -> Vec<Mount> {
             };
             let path = resolve(&Path::new(base).join(target.unwrap_or(item)));
 
-            let is_skipped = property == "ReadWritePaths" && matches!(path.try_exists(), Ok(false));
+            let is_absent = || !hangs(&path) && matches!(path.try_exists(), Ok(false));
+            let is_skipped = property == "ReadWritePaths" && is_absent();
             if !is_skipped {
                 mounts.push(Mount {
                     path,

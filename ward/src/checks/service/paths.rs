@@ -3,11 +3,13 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use common::known_store::NO_ANSWER_REMEDY;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
 use super::mounts::{self, Mode, Mount};
 use super::unit::Unit;
+use crate::checks::hanging::hangs;
 use crate::report::Report;
 
 #[derive(Default)]
@@ -59,9 +61,21 @@ impl UsedPaths {
         });
     }
 
+    /// Reports the paths so far that hang, and returns whether there is one. The process cannot
+    /// start without them, and no further check could end.
+    pub(crate) fn report_hanging(&self, report: &mut Report) -> bool {
+        let mut has_any = false;
+        for used in self.used.iter().filter(|used| hangs(&used.path)) {
+            let finding = format!("{} does not answer", used.path.display());
+            report.fail(used.subject, finding, NO_ANSWER_REMEDY);
+            has_any = true;
+        }
+        has_any
+    }
+
     /// Must run as `user`.
     pub(super) fn check_access(&self, report: &mut Report, user: &str) {
-        for used in &self.used {
+        for used in self.used.iter().filter(|used| !hangs(&used.path)) {
             match used.usage {
                 Usage::Read => used.check_file(report, user),
                 Usage::Own => used.check_folder(report, user),
@@ -153,10 +167,16 @@ fn first_denied(dir: &Path, depth: usize) -> Option<PathBuf> {
 
     entries.find_map(|entry| {
         let path = entry.path();
+        // A share may be mounted there.
+        if entry.file_type().ok()?.is_dir() && hangs(&path) {
+            return None;
+        }
+
         let metadata = entry.metadata().ok()?;
         let is_foreign = metadata.uid() != rustix::process::geteuid().as_raw();
+        let is_hanging_link = || metadata.is_symlink() && hangs(&path);
 
-        if is_foreign && is_denied(&path, Access::READ_OK) {
+        if is_foreign && !is_hanging_link() && is_denied(&path, Access::READ_OK) {
             Some(path)
         } else if metadata.is_dir() && depth > 0 {
             first_denied(&path, depth - 1)

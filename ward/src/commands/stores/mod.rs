@@ -9,12 +9,14 @@ use std::path::{Path, PathBuf};
 use archive::maintenance::rewrap::accept_losses;
 use archive::writer::{accept_archive, spool_dir};
 use clap::{Args, Subcommand, ValueEnum};
-use common::known_store::{KnownStore, StoreKind, StoreRecord};
+use common::known_store::{KnownStore, StoreFault, StoreKind, StoreRecord};
 use gateway_proxy::config::RoleConfig;
 use kms_server::backup::{Target, TargetSettings};
 use kms_server::node::stores::{accept_target, audit_log, is_known_target};
 
 use self::accepted::{AcceptedView, StoreView};
+use crate::checks::hanging::hangs;
+use crate::checks::stores;
 use crate::error::{Failure, Reason};
 use crate::host::settings_kind::{is_collector, is_gateway};
 use crate::output::{Format, print, print_note};
@@ -74,6 +76,7 @@ pub(crate) fn run(verb: &StoreVerb, format: Format) -> Result<(), Failure> {
         StoreVerb::List(process) => Stores::load(&process.config)?.report().finish(format),
         StoreVerb::Accept { store, process } => {
             let stores = Stores::load(&process.config)?;
+            stores.require_answer(store.kind())?;
             let before = stores.view(store.kind());
             stores.accept(store.kind())?;
 
@@ -134,6 +137,24 @@ impl Stores {
             }
         }
         report
+    }
+
+    /// A store that hangs is not lost, and nothing can be written there.
+    fn require_answer(&self, kind: StoreKind) -> Result<(), Failure> {
+        let dir = match (kind, &self.backups) {
+            (StoreKind::Archive, _) if self.is_archiving_off => None,
+            (StoreKind::Backups, Some(TargetSettings::Folder(dir))) => Some(dir),
+            (_, _) => {
+                let store = self.folders.iter().find(|store| store.kind == kind);
+                store.map(|store| &store.dir)
+            }
+        };
+
+        let Some(dir) = dir.filter(|dir| hangs(dir)) else {
+            return Ok(());
+        };
+        let sentence = kind.sentence(dir.display(), &StoreFault::NoAnswer);
+        Err(Failure::new(Reason::UNAVAILABLE, sentence))
     }
 
     fn view(&self, kind: StoreKind) -> Option<StoreView> {
@@ -237,7 +258,7 @@ fn invalid(error: impl std::error::Error + 'static) -> Failure {
 fn report_folder(report: &mut Report, store: &KnownStore) {
     let subject = store.kind.to_string();
     let dir = store.dir.display();
-    match store.check() {
+    match stores::check(store) {
         Ok(record) if record.known.id.is_some() => {
             report.ok(subject, format!("{dir} is the one that was used before"));
         }
@@ -245,6 +266,10 @@ fn report_folder(report: &mut Report, store: &KnownStore) {
             let remedy = "its process records it while it runs, if it can write to its own folder";
             report.warn(subject, format!("{dir} is not recorded yet"), remedy);
         }
-        Err(fault) => report.fail(subject, store.kind.cause(dir, &fault), store.kind.remedy()),
+        Err(fault) => report.fail(
+            subject,
+            store.kind.cause(dir, &fault),
+            store.kind.remedy_for(&fault),
+        ),
     }
 }

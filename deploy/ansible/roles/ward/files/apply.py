@@ -27,6 +27,7 @@ RULES_AT_BOOT = "ward-gateway-rules"
 RECORDS = Path("/var/lib/ward-playbook")
 # A process that fails soon after its start must not count as healthy.
 HEALTHY_CHECKS = 3
+SHARE_KINDS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "fuse")
 
 
 class Failure(Exception):
@@ -75,7 +76,7 @@ class Service:
 
         # Only for a new setting. Later, a missing folder means that its disk is missing.
         for folder in self.request["folders"]:
-            is_new = drop_in_for(Path(folder)) not in read(self.drop_in)
+            is_new = order_for(Path(folder)) not in read(self.drop_in)
             if is_new and self.name != "node" and not os.path.exists(folder):
                 os.mkdir(folder, 0o700)
                 shutil.chown(folder, "ward", "ward")
@@ -360,10 +361,28 @@ def cluster_status() -> Any:
 
 
 def drop_in_for(folder: Path) -> str:
+    return f'{order_for(folder)}[Service]\nReadWritePaths="-{permitted_for(folder)}"\n'
+
+
+def order_for(folder: Path) -> str:
     """Orders a unit after a folder's mount. It does not require it: devices need no disk."""
     paths = [str(path) for path in (folder, *folder.parents) if path.name]
     mounts = run("systemd-escape", "--path", "--suffix=mount", *paths).strip()
-    return f'[Unit]\nAfter={mounts}\n[Service]\nReadWritePaths="-{folder}"\n'
+    return f"[Unit]\nAfter={mounts}\n"
+
+
+def permitted_for(folder: Path) -> Path:
+    """The folder above its share, if it is on one: systemd would wait for a share that hangs."""
+    for table in ("/proc/self/mounts", "/etc/fstab"):
+        for fields in map(str.split, read(Path(table)).splitlines()):
+            is_mount = len(fields) > 2 and not fields[0].startswith("#")
+            if not is_mount or fields[2].split(".")[0] not in SHARE_KINDS:
+                continue
+
+            point = Path(fields[1].replace("\\040", " "))
+            if point in (folder, *folder.parents) and point.parent.name:
+                return point.parent
+    return folder
 
 
 def digest(paths: list[Path]) -> str:
