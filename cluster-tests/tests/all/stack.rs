@@ -353,13 +353,13 @@ fn cut_off_from_the_kms(orders: &[contain::Offline]) {
         second.received_after_order,
         "positive control: neither gateway received the order"
     );
+    assert!(
+        !second.complete_early,
+        "complete while both gateways might forward"
+    );
     for seen in orders {
         assert!(seen.deadline.is_some(), "positive control: it was pending");
         assert!(!seen.byte_after_deadline, "a byte after the deadline");
-        assert!(
-            !seen.complete_early,
-            "complete while a gateway might forward"
-        );
         assert_eq!(seen.late_bytes, 0, "bytes after the answer complete");
     }
 }

@@ -16,8 +16,8 @@ use super::{containment, lease, linear, revocation};
 pub struct Evidence<'a> {
     /// The calls, in the order of their beginnings.
     pub calls: &'a [Call],
-    /// When the gateway had joined, on the calls' clock.
-    pub gateway_joined: u64,
+    /// What the gateways have seen and done, on the calls' clock.
+    pub orders: &'a containment::Observations,
     /// What each node returned at the end.
     pub last: &'a [FinalVersions],
     /// The audit logs of all nodes.
@@ -42,7 +42,7 @@ pub struct Verdict {
 pub fn check(evidence: &Evidence<'_>) -> Verdict {
     let Evidence {
         calls,
-        gateway_joined,
+        orders,
         last,
         logs,
         disks_were_full,
@@ -64,7 +64,7 @@ pub fn check(evidence: &Evidence<'_>) -> Verdict {
         .for_each(|late| verdict.found("revocation", late));
     let (leases, stale) = lease::check(calls);
     stale.iter().for_each(|stale| verdict.found("lease", stale));
-    let (contained, early) = containment::check(calls, gateway_joined);
+    let (contained, early) = containment::check(calls, orders);
     early
         .iter()
         .for_each(|early| verdict.found("containment", early));

@@ -1,5 +1,5 @@
-//! Gateways that are cut off from the KMS, and from nothing else: an order stays pending while they
-//! may forward, and they stop at the deadline.
+//! Gateways that are cut off from the KMS, and from nothing else: an order stays pending while both
+//! ends may forward, and they stop at the deadline.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -13,6 +13,7 @@ use kms_client::model::{
 
 use super::shared_state::{Sealed, SealedBytes, SharedState, type_of};
 use crate::history::audit::name;
+use crate::history::containment::has_limit;
 use crate::history::record::{Answer, Op, Subject};
 
 /// A client with the subject of its calls.
@@ -87,9 +88,10 @@ impl SubjectClient<'_> {
         let client = self.client;
         match op {
             Op::Create => {
+                let is_limited = matches!(self.subject, Subject::Device(it) if has_limit(it));
                 let device = NewDevice {
                     id: device,
-                    offline_allowance: Some(Duration::ZERO),
+                    offline_allowance: is_limited.then_some(Duration::ZERO),
                     ..NewDevice::default()
                 };
                 client.enroll_device(&device).await.map(|_| 0)

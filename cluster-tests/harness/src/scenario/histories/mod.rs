@@ -15,22 +15,25 @@ mod shared_state;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use kms_client::Client;
+use kms_client::model::GatewayRole;
 use sys::task::{AbortOnDrop, spawn_on};
 use tokio::runtime::Runtime;
 
 use self::client::Worker;
 use self::final_read::FinalRead;
-use self::gateway::LeaseClient;
+use self::gateway::{Gateway, LeaseClient, Side};
 use self::nemesis::Nemesis;
 pub use self::report::{Report, Total};
 use self::shared_state::SharedState;
 use crate::cluster::{Cluster, FaultSupport, Plan};
 use crate::history::audit::Logs;
 use crate::history::check::{Evidence, Verdict, check};
+use crate::history::containment::Observations;
 use crate::history::record::{self, Answer, Call, Recorder};
 use crate::history::{lease, revocation};
 use crate::process::tool::path_text;
@@ -61,7 +64,7 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
     let recorder = Arc::new(Recorder::default());
     let load = Load::start(&runtime, &cluster, &recorder, size);
     let shared = Arc::clone(&load.shared);
-    let gateway_joined = load.gateway_joined;
+    let observations = Arc::clone(&load.observations);
     let mut nemesis = Nemesis::new(size);
     let jumped = nemesis.jump_clocks(&runtime, &cluster);
     let mut recovers = true;
@@ -81,7 +84,7 @@ pub fn run(ward: &Path, root: &Path, save_to: &Path, size: &Size) -> Option<Repo
     let calls = recorder.calls();
     let mut verdict = check(&Evidence {
         calls: &calls,
-        gateway_joined,
+        orders: &observations.lock().expect("no task panicked"),
         last: final_read
             .as_ref()
             .map_or(&[], |final_read| &final_read.keys),
@@ -176,14 +179,13 @@ fn plan(ward: &Path, root: &Path, size: &Size) -> Plan {
     }
 }
 
-/// The clients, and the gateway.
+/// The clients, and the gateways.
 struct Load {
     stop: Arc<AtomicBool>,
     shared: Arc<SharedState>,
     tasks: Vec<tokio::task::JoinHandle<()>>,
-    /// When the gateway had joined, on the recorder's clock.
-    gateway_joined: u64,
-    _acknowledging: AbortOnDrop<()>,
+    observations: Arc<Mutex<Observations>>,
+    _acknowledging: Vec<AbortOnDrop<()>>,
 }
 
 impl Load {
@@ -208,8 +210,16 @@ impl Load {
             };
             tasks.push(spawn_on(runtime.handle(), "client", worker.run()));
         }
-        let identity = enroll_gateway(cluster);
-        let gateway_joined = recorder.now();
+
+        let identity = enroll_gateway(cluster, "edge", "edge-1");
+        let edge = cluster.client_as(&identity, None, DEADLINE);
+        let mut gateways = vec![(Side::Edge(CLIENTS + 1), edge)];
+        gateways.extend([0, 1].map(|core| (Side::Core(core), start_core(runtime, cluster, core))));
+        let observations = Arc::new(Mutex::new(Observations {
+            joined: recorder.now(),
+            ..Observations::default()
+        }));
+
         for node in cluster.numbers() {
             let lease_client = LeaseClient {
                 number: CLIENTS + 1 + node,
@@ -219,15 +229,22 @@ impl Load {
             };
             tasks.push(spawn_on(runtime.handle(), "lessee", lease_client.run()));
         }
-        let client = cluster.client_as(&identity, None, DEADLINE);
-        let number = CLIENTS + 1;
-        let acknowledging = gateway::acknowledge(client, number, Arc::clone(recorder));
+
+        let acknowledge = |(side, client)| {
+            let gateway = Gateway {
+                side,
+                client,
+                recorder: Arc::clone(recorder),
+                observations: Arc::clone(&observations),
+            };
+            AbortOnDrop(spawn_on(runtime.handle(), "gateway", gateway.acknowledge()))
+        };
         Self {
+            _acknowledging: gateways.into_iter().map(acknowledge).collect(),
             stop,
             shared,
             tasks,
-            gateway_joined,
-            _acknowledging: AbortOnDrop(spawn_on(runtime.handle(), "gateway", acknowledging)),
+            observations,
         }
     }
 
@@ -239,13 +256,24 @@ impl Load {
     }
 }
 
-fn enroll_gateway(cluster: &Cluster) -> PathBuf {
-    let folder = cluster.root().join("gateway");
+fn enroll_gateway(cluster: &Cluster, role: &str, id: &str) -> PathBuf {
+    let folder = cluster.root().join(id);
     cluster.tool.enroll(
-        &["--role", "edge", "--id", "edge-1"],
-        &["--role", "edge", "--out", &path_text(&folder)],
+        &["--role", role, "--id", id],
+        &["--role", role, "--out", &path_text(&folder)],
     );
     folder
+}
+
+fn start_core(runtime: &Runtime, cluster: &Cluster, number: usize) -> Client {
+    let identity = enroll_gateway(cluster, "core", &format!("core-{number}"));
+    let client = cluster.client_as(&identity, None, DEADLINE);
+
+    wait::until("the core is announced", || {
+        let announced = client.announce_gateway(GatewayRole::Core, Some("127.0.0.1:1"));
+        runtime.block_on(announced).ok()
+    });
+    client
 }
 
 /// Waits until every node has answered a client again; returns whether that happened.
