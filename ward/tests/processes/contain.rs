@@ -368,33 +368,38 @@ fn a_device_is_restricted_to_a_service_and_observed() {
 
 #[test]
 #[ignore = "ci: real processes"]
-fn a_paused_gateway_is_waited_for_while_it_may_forward_and_then_forwards_nothing() {
+fn paused_gateways_are_waited_for_while_they_may_forward_and_then_forward_nothing() {
     let site = Site::up();
     site.allow_nothing_without_the_kms();
     let (mut device, mut server) = site.flow();
-    let edge = site.stack.pid("edge").unwrap();
-    kill_process(edge, Signal::STOP).unwrap();
+    let signal_both = |signal| {
+        for gateway in ["core", "edge"] {
+            kill_process(site.stack.pid(gateway).unwrap(), signal).unwrap();
+        }
+    };
+    signal_both(Signal::STOP);
     let report = site
         .stack
         .json(&["device", "contain", "pump-1", "--level", "isolate"]);
     assert_eq!(report["complete"], false, "{report}");
-    assert_eq!(report["pending"][0]["gateway"], "edge", "{report}");
+    assert_eq!(report["pending"][0]["gateway"], "core", "{report}");
+    assert_eq!(report["pending"][1]["gateway"], "edge", "{report}");
     // The order is in force, but the wait timed out.
     let wait = [
         "device", "contain", "pump-1", "--level", "isolate", "--wait=1",
     ];
     assert_eq!(site.stack.reason(&wait), "DEADLINE");
     let begun = sys::clock::monotonic();
-    wait_for("what the edge may do to be over", || {
+    wait_for("what the gateways may do to be over", || {
         let report = site.stack.json(&["device", "describe", "pump-1"]);
         (report["complete"] == true).then_some(())
     });
-    eprintln!("complete after {:?} without the edge", begun.elapsed());
-    // The core has reset its half; what the device sends now stays in the edge.
+    eprintln!("complete after {:?} without them", begun.elapsed());
+    // What the device sends now stays in the edge.
     device
         .write_all(b"after the order was complete")
         .unwrap_or_default();
-    kill_process(edge, Signal::CONT).unwrap();
+    signal_both(Signal::CONT);
     let mut received = Vec::new();
     let error = server.read_to_end(&mut received).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionReset);

@@ -158,6 +158,7 @@ fn a_process_that_cannot_do_its_job_is_named() {
         "firewalls",
         "ledgers",
     ];
+    stack.json(&["device", "edit", "mon-1", "--offline-allowance", "1h"]);
     until_checked(&stack, &working.map(|area| (area, "good")));
     the_check_fails_while_the_collector_is_stopped_or_has_another_store(&stack);
 
