@@ -322,7 +322,8 @@ impl DeviceCertificate {
         device_table: &DeviceTable,
         device: &DeviceId,
     ) -> Self {
-        let (table, id) = (device_table.clone(), device.clone());
+        let table = device_table.clone();
+        let id = device.clone();
         let has_no_limit = move |_core: &SpiffeId| table.has_no_limit(&id);
 
         Self {

@@ -25,7 +25,7 @@ pub(crate) struct Progress {
     pub(crate) stated_by: Vec<String>,
     /// Whether it does without hosts that have not confirmed it, since the other end of their
     /// tunnels has.
-    pub(crate) rests_on_one_end: bool,
+    pub(crate) is_by_one_end: bool,
 }
 
 pub(crate) struct PendingContainments {
@@ -89,7 +89,7 @@ impl PendingContainments {
         }
 
         Progress {
-            rests_on_one_end: hosts.len() < unconfirmed,
+            is_by_one_end: hosts.len() < unconfirmed,
             pending: by_gateway(&hosts),
             stated_by: Vec::from_iter(stated_by),
         }

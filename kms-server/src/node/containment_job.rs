@@ -112,7 +112,7 @@ impl ContainmentJob<'_> {
             epoch,
         };
         let by = progress.stated_by;
-        let command = if progress.rests_on_one_end {
+        let command = if progress.is_by_one_end {
             let by = by.clone();
             Command::SettleAtOneEnd(SettleAtOneEnd { order, by })
         } else if by.is_empty() {

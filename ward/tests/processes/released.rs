@@ -363,6 +363,70 @@ fn a_released_edge_is_counted_and_then_refused_until_it_is_upgraded() {
     }
 }
 
+#[test]
+#[ignore = "release-check: other versions"]
+fn an_upgraded_cluster_keeps_its_hour_until_it_is_lifted_and_names_older_gateways() {
+    let releases = [builds::FIRST, builds::SECOND, builds::THIRD, builds::FOURTH];
+    for released in releases.into_iter().filter_map(builds::find) {
+        lift_the_hour(&released);
+    }
+}
+
+fn lift_the_hour(released: &Path) {
+    let server = Server::echo();
+    let device = free_address();
+    let this = Path::new(WARD);
+    let route = format!("mon-1:tcp@{device}={}", server.address);
+    let mut stack = Stack::new(&["--nodes", "1", "--archive", "off", "--route", &route]);
+    stack.run_by(released);
+    stack.start();
+    stack.stop();
+
+    let node = Process::start(&stack, "node-1", "node", this);
+    let gateways = ["core", "edge"].map(|id| Process::start(&stack, id, "gateway", released));
+    let flow = wait_for("a flow", || connect(device));
+    let warning = |id: &str| {
+        let status = stack.json(&["cluster", "status"]);
+        let found = status["warnings"]
+            .as_array()?
+            .iter()
+            .find(|it| it["id"] == id)?;
+        found["text"].as_str().map(str::to_owned)
+    };
+    let shown = || stack.json(&["device", "show", "mon-1"]);
+    assert_eq!(shown()["offline_allowance_s"], 3_600);
+    assert!(warning("offline-allowance").unwrap().contains("mon-1"));
+
+    wait_for("the format that allows no limit", || {
+        let lifted = stack.ward(&["cluster", "offline-allowance", "none"]);
+        lifted.status.success().then_some(())
+    });
+    assert_eq!(shown()["no_offline_limit"], true);
+    assert_eq!(warning("offline-allowance"), None);
+    wait_for("the older gateways to be named", || {
+        warning("gateway-needs-kms").filter(|text| text.contains("core") && text.contains("edge"))
+    });
+
+    let files = ["core", "edge"].map(|id| stack.dir().join(id).join("containment.toml"));
+    let read = |file: &PathBuf| std::fs::read_to_string(file).unwrap_or_default();
+    wait_for("the longest time at both gateways", || {
+        let has_it = |file| read(file).contains("allowance_s = 4294967295");
+        files.iter().all(has_it).then_some(())
+    });
+    pass(&flow);
+
+    // Their hosts are upgraded and rebooted while the KMS is away.
+    drop((node, gateways));
+    for file in &files {
+        std::fs::write(file, read(file).replace(&sys::clock::boot_id(), "another")).unwrap();
+    }
+    let _gateways = ["core", "edge"].map(|id| {
+        std::fs::remove_file(stack.dir().join(format!("program-{id}"))).unwrap();
+        Process::start(&stack, id, "gateway", this)
+    });
+    wait_for("a flow without the KMS", || connect(device));
+}
+
 /// A flow that forwards data.
 fn connect(device: std::net::SocketAddr) -> Option<TcpStream> {
     let mut flow = TcpStream::connect(device).ok()?;

@@ -77,7 +77,10 @@ fn a_terminal_shows_what_has_changed() {
     }
     let export = format!("device export --out {}/devices.csv", stack.dir().display());
     for (line, expected) in [
-        ("device edit mon-1 --offline-allowance 7200", "2h (was none)"),
+        (
+            "device edit mon-1 --offline-allowance 7200",
+            "2h (was none)",
+        ),
         ("device edit mon-1 --offline-allowance 7200", "is unchanged"),
         ("device edit mon-1 --location ''", "is unchanged"),
         ("device absence mon-1 --for 4h", "is absent"),

@@ -1,6 +1,7 @@
 //! Saves the device table for a restart. An order is acknowledged only once it is saved.
 
 use std::collections::HashSet;
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -75,13 +76,13 @@ impl StateWriter {
             let known = self.device_table.containments().into_iter();
             return known.map(|(device, _)| device).collect();
         }
-        let (served, unrouted) = (self.served.load(), health.unrouted_devices());
+        let served = self.served.load();
+        let unrouted = health.unrouted_devices();
         served.union(&unrouted).cloned().collect()
     }
 
-    async fn write(self: &Arc<Self>, state: SavedState) -> Result<(), String> {
+    async fn write(self: &Arc<Self>, state: SavedState) -> io::Result<()> {
         let state_writer = Arc::clone(self);
-        let saved = super::run_blocking(move || state_writer.store.save(&state)).await;
-        saved.map_err(|error| error.to_string())
+        super::run_blocking(move || state_writer.store.save(&state)).await
     }
 }

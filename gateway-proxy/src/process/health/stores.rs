@@ -1,5 +1,6 @@
 //! The faults of an archive or a state folder that is not as the gateway left it.
 
+use std::io;
 use std::sync::Arc;
 
 use common::status::Status;
@@ -11,7 +12,7 @@ impl Health {
         self.0.state_fault.store(sentence.map(Arc::new));
     }
 
-    pub(crate) fn set_save_failure(&self, error: Option<String>) {
+    pub(crate) fn set_save_failure(&self, error: Option<io::Error>) {
         let sentence = error.map(|error| {
             format!(
                 "the state folder cannot be written ({error}), so this gateway confirms no \

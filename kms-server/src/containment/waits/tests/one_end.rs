@@ -105,7 +105,7 @@ fn gateways_that_work_get_time_to_confirm() {
     assert_eq!(ids(&waits.pending(&index, 1, "mon-1", began)), ["edge-1"]);
 
     let later = waits.progress(&index, 1, "mon-1", began + ALL_GATEWAYS_WAIT);
-    assert!(later.pending.is_empty() && later.rests_on_one_end);
+    assert!(later.pending.is_empty() && later.is_by_one_end);
 }
 
 #[test]
