@@ -88,7 +88,7 @@ fn an_operator_changes_the_routes_of_a_gateway_that_runs() {
 }
 
 /// A gateway's process, killed when dropped.
-struct Gateway(Pid);
+pub(crate) struct Gateway(pub(crate) Pid);
 
 impl Drop for Gateway {
     fn drop(&mut self) {

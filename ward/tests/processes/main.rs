@@ -44,6 +44,7 @@ mod followed_logs;
 mod forgery;
 mod full_disk;
 mod gateways;
+mod hanging_share;
 mod hardening;
 mod harness;
 mod hosts;
