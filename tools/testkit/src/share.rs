@@ -42,7 +42,7 @@ impl Share {
         let below = device();
 
         let mut bindfs = Command::new("bindfs");
-        bindfs.args(["-f", "-o", "attr_timeout=0,entry_timeout=0"]);
+        bindfs.args(["-f", "-o", "attr_timeout=0,entry_timeout=0,nonempty"]);
         let server = bindfs.args([medium, path]).stdin(Stdio::null()).spawn();
         let server = server.expect("bindfs starts");
         let mounted = until("the share", || Some(device()).filter(|it| *it != below));

@@ -137,6 +137,8 @@ pub enum Event {
     /// `archive`: the core's host boots without that disk. `backups`: the share goes away. With
     /// `empty`, the folder that Ward uses exists without it.
     Unmount,
+    /// `archive` or `backups`: its file server stops answering, until `mount`.
+    Hang,
     /// `archive` or `backups`, without a restart.
     Mount,
     /// `PERCENT`: another program fills the archive's disk so far.

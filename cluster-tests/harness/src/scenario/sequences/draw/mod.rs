@@ -31,7 +31,8 @@ impl Generator {
         let possible = topic
             .kinds()
             .filter(|kind| has_box(seed) || !kind.is_inline())
-            .filter(|kind| seed >= FIRST_SEED_WITH_CLONES || *kind != Kind::CloneGateway);
+            .filter(|kind| seed >= FIRST_SEED_WITH_CLONES || *kind != Kind::CloneGateway)
+            .filter(|kind| seed >= FIRST_SEED_WITH_HANGS || *kind != HANG);
         let enabled = possible.filter(is_enabled);
         let kinds = enabled.flat_map(|kind| vec![kind; weight(kind)]).collect();
 
@@ -170,7 +171,7 @@ fn event_weight(event: Event) -> usize {
     match event {
         Event::Send | Event::Start => 10,
         Event::Unmount | Event::Free => 6,
-        Event::Days | Event::Stop | Event::Mount => 4,
+        Event::Days | Event::Stop | Event::Hang | Event::Mount => 4,
         Event::Wait => 3,
         Event::Set | Event::Fill => 2,
     }
@@ -200,6 +201,8 @@ const PREREQUISITES: &[Kind] = &[
 
 /// CI runs lower seeds for the steps that they draw, and one more kind would change all of those.
 const FIRST_SEED_WITH_CLONES: u64 = 15;
+const FIRST_SEED_WITH_HANGS: u64 = 2;
+const HANG: Kind = Kind::Keys(KeyAction::Event(Event::Hang));
 
 /// More than half, because a fault often needs three or four kinds together.
 const ENABLED_PERCENT: u8 = 65;

@@ -131,6 +131,7 @@ impl<'a> Arguments<'a> {
                 "node retention_days 3".to_owned(),
             ]),
             Event::Unmount => Some(self.one_of(Volume::iter())? + &self.one_of(["", " empty"])?),
+            Event::Hang => self.one_of(Volume::iter()),
             Event::Mount => self.one_of(&hosts.unmounted),
             Event::Fill => self.one_of([98, 100]),
             Event::Free => Some(String::new()),

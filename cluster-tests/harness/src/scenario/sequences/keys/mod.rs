@@ -75,8 +75,9 @@ impl Sequence for KeySequence {
     }
 }
 
-const MAY_END_BACKUPS: [KeyAction; 3] = [
+const MAY_END_BACKUPS: [KeyAction; 4] = [
     KeyAction::Event(Event::Stop),
     KeyAction::Event(Event::Unmount),
+    KeyAction::Event(Event::Hang),
     KeyAction::Command(Command::BackupRestore),
 ];

@@ -40,7 +40,7 @@ impl Setup {
     pub fn needs(topic: Topic) -> &'static str {
         match topic {
             Topic::Traffic => "root, iproute2, nftables, keepalived, curl and systemctl",
-            Topic::Keys => "root, loop devices, e2fsprogs and faketime",
+            Topic::Keys => "root, loop devices, e2fsprogs, bindfs and faketime",
             Topic::Access => "faketime, setpriv, openssl and curl",
         }
     }
@@ -60,7 +60,9 @@ impl Setup {
                 let dir = temporary.path();
                 let disk = Disk::new(dir, "probe", &dir.join("probe"), 8 << 20);
 
-                disk.is_some() && Clock::new(dir, "probe").is_some()
+                disk.is_some()
+                    && Clock::new(dir, "probe").is_some()
+                    && testkit::Share::is_possible()
             }
             Topic::Access => {
                 let dir = tempfile::tempdir().expect("a temporary folder");

@@ -126,7 +126,11 @@ impl Model {
             }
             Event::Set | Event::Wait => {}
             Event::Unmount => hosts.unmounted.extend([step.parsed::<Volume>(0)]),
-            Event::Mount => hosts.unmounted.retain(|volume| *volume != step.parsed(0)),
+            Event::Hang => {
+                hosts.unmounted.insert(step.parsed(0));
+                hosts.hanging.insert(step.parsed(0));
+            }
+            Event::Mount => hosts.mount(step.parsed(0)),
             Event::Fill => hosts.is_disk_full = true,
             Event::Free => hosts.is_disk_full = false,
         }
@@ -198,7 +202,7 @@ impl Model {
     fn restore(&mut self) {
         self.kms = self.saved.clone();
         self.hosts.stopped.remove(&Process::Node);
-        self.hosts.unmounted.remove(&Volume::Backups);
+        self.hosts.mount(Volume::Backups);
 
         // Another key may get the name of a lost one.
         self.rows.retain(|row| self.kms.keys.contains_key(&row.key));

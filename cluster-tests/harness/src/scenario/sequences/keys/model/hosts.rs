@@ -10,6 +10,8 @@ use crate::scenario::sequences::step::Step;
 pub(crate) struct Hosts {
     pub(crate) stopped: BTreeSet<Process>,
     pub(crate) unmounted: BTreeSet<Volume>,
+    /// Those of them that hang instead.
+    pub(super) hanging: BTreeSet<Volume>,
     pub(crate) is_disk_full: bool,
     /// An operator has given up the archive's disk, so the archive is on the host's own.
     pub(super) is_disk_abandoned: bool,
@@ -28,6 +30,11 @@ impl Hosts {
         !self.unmounted.contains(&volume)
     }
 
+    pub(super) fn mount(&mut self, volume: Volume) {
+        self.unmounted.remove(&volume);
+        self.hanging.remove(&volume);
+    }
+
     pub(crate) fn can_back_up(&self) -> bool {
         self.has_node() && self.is_mounted(Volume::Backups)
     }
@@ -39,9 +46,13 @@ impl Hosts {
     /// An impossible step is not drawn. In a shortened list it counts as refused.
     pub(crate) fn is_possible(&self, action: KeyAction, step: &Step) -> bool {
         match action {
-            KeyAction::Command(
-                Command::BackupRestore | Command::ArchiveHold | Command::ArchiveRelease,
-            ) => true,
+            KeyAction::Command(Command::BackupRestore) => true,
+            KeyAction::Command(Command::ArchiveHold | Command::ArchiveRelease) => {
+                !self.hanging.contains(&Volume::Archive)
+            }
+            KeyAction::Command(Command::StoreAccept) => {
+                self.has_node() && !self.hanging.contains(&step.parsed(0))
+            }
             KeyAction::Command(Command::BackupRemove) => self.can_back_up(),
             KeyAction::Command(_) | KeyAction::Request(_) => self.has_node(),
             KeyAction::Event(event) => self.can_happen(event, step),
@@ -58,7 +69,7 @@ impl Hosts {
             Event::Days => self.has_node(),
             Event::Stop | Event::Set => !self.stopped.contains(&step.parsed(0)),
             Event::Start => self.stopped.contains(&step.parsed(0)),
-            Event::Unmount => match step.parsed(0) {
+            Event::Unmount | Event::Hang => match step.parsed(0) {
                 Volume::Archive => has_disk,
                 Volume::Backups => self.is_mounted(Volume::Backups),
             },

@@ -202,7 +202,7 @@ impl World {
     }
 
     /// A missing share is replaced first. A missing archive continues on the host's own disk.
-    fn accept(&self, volume: Volume, model: &Model) -> Output {
+    fn accept(&mut self, volume: Volume, model: &Model) -> Output {
         // A release may lack the command, and must then retain its share.
         let help = self.run("store accept --help");
         if !help.status.success() {

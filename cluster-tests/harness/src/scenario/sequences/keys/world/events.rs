@@ -33,6 +33,7 @@ impl World {
             Event::Stop => assert!(self.stop_process(step.parsed(0)), "{step}"),
             Event::Start => self.start_process(step.parsed(0)),
             Event::Unmount => self.unmount(step),
+            Event::Hang => self.volumes.hang(step.parsed(0)),
             Event::Mount => self.volumes.mount(step.parsed(0)),
             Event::Fill => self.volumes.fill(step.parsed(0)),
             Event::Free => self.volumes.free(),

@@ -1,12 +1,13 @@
-//! The archive's disk and the share for backups. Each is a bind mount, so that it can be taken
-//! away from under a process, and hides what was written to its mount point meanwhile.
+//! The archive's disk and the share for backups. Each is a FUSE mount, so that it can hang or be
+//! taken away from under a process, and hides what was written to its mount point meanwhile.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
 use strum::IntoEnumIterator;
+use testkit::Share;
 
 use crate::cluster::disk::Disk;
 use crate::process::files::create_private_folder;
@@ -14,14 +15,17 @@ use crate::scenario::sequences::keys::layout::Volume;
 
 pub(super) struct Volumes {
     dir: PathBuf,
+    /// Dropped before the disk below one of them.
+    mounted: BTreeMap<Volume, Share>,
     disk: Disk,
 }
 
 impl Volumes {
     pub(super) fn new(dir: &Path) -> Self {
         let disk = Disk::new(dir, "archive", &dir.join("media/archive"), DISK_BYTES);
-        let volumes = Self {
+        let mut volumes = Self {
             dir: dir.to_owned(),
+            mounted: BTreeMap::new(),
             disk: disk.expect("a loop device"),
         };
 
@@ -37,26 +41,28 @@ impl Volumes {
         self.mount_point(volume).join(FOLDER)
     }
 
-    pub(super) fn mount(&self, volume: Volume) {
-        create_private_folder(&self.mount_point(volume));
+    /// One that hangs answers again.
+    pub(super) fn mount(&mut self, volume: Volume) {
+        if let Some(share) = self.mounted.get(&volume) {
+            return share.resume();
+        }
 
-        let paths = [self.medium(volume), self.mount_point(volume)];
-        let status = Command::new("mount").arg("--bind").args(paths).status();
-        assert!(status.is_ok_and(|status| status.success()), "{volume}");
+        create_private_folder(&self.mount_point(volume));
+        let share = Share::mount(&self.medium(volume), &self.mount_point(volume));
+        self.mounted.insert(volume, share);
+    }
+
+    pub(super) fn hang(&self, volume: Volume) {
+        self.mounted[&volume].hang();
     }
 
     /// Returns whether it was mounted.
-    pub(super) fn unmount(&self, volume: Volume) -> bool {
-        let output = Command::new("umount")
-            .arg("--lazy")
-            .arg(self.mount_point(volume))
-            .output();
-
-        output.is_ok_and(|output| output.status.success())
+    pub(super) fn unmount(&mut self, volume: Volume) -> bool {
+        self.mounted.remove(&volume).is_some()
     }
 
     /// Mounts a new, empty share. The former one must be unmounted, and is lost.
-    pub(super) fn replace_share(&self) {
+    pub(super) fn replace_share(&mut self) {
         let medium = self.medium(Volume::Backups);
 
         fs::remove_dir_all(&medium).expect("the former share");
@@ -92,14 +98,6 @@ impl Volumes {
 
     fn mount_point(&self, volume: Volume) -> PathBuf {
         self.dir.join(format!("mnt/{volume}"))
-    }
-}
-
-impl Drop for Volumes {
-    fn drop(&mut self) {
-        for volume in Volume::iter() {
-            self.unmount(volume);
-        }
     }
 }
 
