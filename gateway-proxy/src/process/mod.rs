@@ -75,8 +75,9 @@ pub fn run(start: StartOptions) -> Result<(), Error> {
         .build()
         .map_err(|error| internal("the control runtime cannot be started", error))?;
     let result = control.block_on(live(start));
-    // Nothing on it has to be waited for: what matters was drained.
-    control.shutdown_background();
+    // Its tasks must close their ports. The end of the process does not, for as long as the kernel
+    // retains a thread that a share has blocked.
+    control.shutdown_timeout(BLOCKED_THREADS_TIMEOUT);
     result
 }
 
@@ -127,3 +128,5 @@ fn internal(message: &str, error: io::Error) -> Error {
 
 /// The control runtime renews certificates and serves metrics: one thread is plenty.
 const CONTROL_THREADS: usize = 1;
+/// What matters was drained, so a thread that still blocks is left behind.
+const BLOCKED_THREADS_TIMEOUT: Duration = Duration::from_secs(1);
