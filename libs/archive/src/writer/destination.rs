@@ -133,7 +133,7 @@ impl Destination {
     /// failure stops nothing, and the next call tries again.
     pub(super) fn note_series(&mut self, writers: &SeriesWriters) {
         let count = writers.further_series().count();
-        if self.is_spooling || count == self.noted_series || !self.is_in_place() {
+        if self.is_spooling || count == self.noted_series || !self.is_usable() {
             return;
         }
 
@@ -151,7 +151,7 @@ impl Destination {
     /// Called before each write. Fails if there is no folder that may take it.
     pub(super) fn prepare(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         if self.settings.known.is_some() && !self.is_spooling {
-            self.leave_unless_in_place(writers)?;
+            self.leave_unless_usable(writers)?;
         }
 
         if self.is_spooling && self.is_spool_full {
@@ -260,11 +260,11 @@ impl Destination {
     }
 
     /// Whether the archive answers, and is the folder that was locked.
-    fn is_in_place(&self) -> bool {
+    fn is_usable(&self) -> bool {
         matches!(self.archive.is_replaced(), Ok(false))
     }
 
-    fn leave_unless_in_place(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+    fn leave_unless_usable(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         match self.archive.is_replaced() {
             Ok(false) => return Ok(()),
             Ok(true) => {
@@ -301,7 +301,7 @@ impl Destination {
     fn move_one(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         let id = self.check()?;
         let newest = match self.moved_to.take() {
-            Some(newest) if self.is_in_place() => newest,
+            Some(newest) if self.is_usable() => newest,
             Some(_) | None => self.begin_move(id, writers)?,
         };
 
