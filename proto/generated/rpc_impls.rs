@@ -216,6 +216,13 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ReportLocalOrdersRequest {
+const PATH: &'static str = "/ward.v1.GatewayService/ReportLocalOrders";
+type Response = crate::v1::ReportLocalOrdersResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::v1::ReportArchiveRequest {
 const PATH: &'static str = "/ward.v1.RewrapService/ReportArchive";
 type Response = crate::v1::ReportArchiveResponse;

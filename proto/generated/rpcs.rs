@@ -30,6 +30,7 @@
     "/ward.v1.GatewayService/AnchorArchive",
     "/ward.v1.GatewayService/ReportOrders",
     "/ward.v1.GatewayService/ReportRun",
+    "/ward.v1.GatewayService/ReportLocalOrders",
     "/ward.v1.RewrapService/ReportArchive",
     "/ward.v1.RewrapService/RewrapDataKeys",
     "/ward.v1.AuditService/ListAuditFiles",

@@ -4632,6 +4632,40 @@ pub struct GatewayStatus {
     /// started.
     #[prost(message, optional, tag = "6")]
     pub health: ::core::option::Option<GatewayHealth>,
+    /// Its local orders that were in force at its last report. For operators only.
+    #[prost(message, repeated, tag = "10")]
+    pub local_orders: ::prost::alloc::vec::Vec<LocalOrder>,
+}
+/// An order that was given on a gateway's own host.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LocalOrder {
+    /// What it does.
+    #[prost(enumeration = "LocalOrderKind", tag = "1")]
+    pub kind: i32,
+    /// The id of the device or of the edge gateway.
+    #[prost(string, tag = "2")]
+    pub target: ::prost::alloc::string::String,
+    /// Its beginning.
+    #[prost(message, optional, tag = "3")]
+    pub began: ::core::option::Option<LocalOrderChange>,
+    /// Its end; absent while it is in force.
+    #[prost(message, optional, tag = "4")]
+    pub ended: ::core::option::Option<LocalOrderChange>,
+}
+/// The beginning or the end of a local order.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LocalOrderChange {
+    /// Random.
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// Milliseconds since 1970-01-01 UTC, by the clock of the gateway's host.
+    #[prost(uint64, tag = "2")]
+    pub time_ms: u64,
+    /// The user of that host, as the gateway reports it: 1 to 48 visible ASCII characters.
+    #[prost(string, tag = "3")]
+    pub by: ::prost::alloc::string::String,
 }
 /// A gateway's health at its last lease renewal.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -5140,6 +5174,39 @@ impl AssessmentState {
             "ASSESSMENT_STATE_UNSPECIFIED" => Some(Self::Unspecified),
             "ASSESSMENT_STATE_GOOD" => Some(Self::Good),
             "ASSESSMENT_STATE_BAD" => Some(Self::Bad),
+            _ => None,
+        }
+    }
+}
+/// What a local order does.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum LocalOrderKind {
+    /// Unspecified; never sent.
+    Unspecified = 0,
+    /// The gateway forwards nothing of a device.
+    IsolateDevice = 1,
+    /// A core gateway forwards nothing over the tunnels of an edge gateway.
+    RefuseEdge = 2,
+}
+impl LocalOrderKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "LOCAL_ORDER_KIND_UNSPECIFIED",
+            Self::IsolateDevice => "LOCAL_ORDER_KIND_ISOLATE_DEVICE",
+            Self::RefuseEdge => "LOCAL_ORDER_KIND_REFUSE_EDGE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "LOCAL_ORDER_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "LOCAL_ORDER_KIND_ISOLATE_DEVICE" => Some(Self::IsolateDevice),
+            "LOCAL_ORDER_KIND_REFUSE_EDGE" => Some(Self::RefuseEdge),
             _ => None,
         }
     }
@@ -6177,6 +6244,11 @@ pub struct RenewLeaseResponse {
     /// The gateway's runs; absent while the cluster cannot record any.
     #[prost(message, optional, tag = "4")]
     pub runs: ::core::option::Option<GatewayRuns>,
+    /// The exclusive or of the ids of all changes that the gateway has reported with
+    /// ReportLocalOrders. Absent while the cluster cannot record any, or several hosts share the
+    /// gateway's identity.
+    #[prost(fixed64, optional, tag = "10")]
+    pub local_orders_digest: ::core::option::Option<u64>,
 }
 /// The runs of a gateway that were alive when the newest one began. A run is the time in which one
 /// process acknowledges the gateway's orders.
@@ -6208,6 +6280,25 @@ pub struct ReportRunRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ReportRunResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// The local orders of a gateway.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportLocalOrdersRequest {
+    /// All that it has, including ended ones; the oldest first, at most 500.
+    #[prost(message, repeated, tag = "1")]
+    pub orders: ::prost::alloc::vec::Vec<LocalOrder>,
+    /// From the last lease, so that a late report replaces no newer one.
+    #[prost(fixed64, tag = "2")]
+    pub known_digest: u64,
+}
+/// The orders are recorded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportLocalOrdersResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<Applied>,
@@ -6536,6 +6627,33 @@ pub mod gateway_service_client {
                 .insert(GrpcMethod::new("ward.v1.GatewayService", "ReportRun"));
             self.inner.unary(req, path, codec).await
         }
+        /// Replaces what the cluster knows of the orders that were given on the gateway's host, and audits
+        /// each beginning and end that is new. Policies decide it as RenewLease. CONFLICT if the digest
+        /// has changed since the last lease.
+        pub async fn report_local_orders(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportLocalOrdersRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportLocalOrdersResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.GatewayService/ReportLocalOrders",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.GatewayService", "ReportLocalOrders"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6597,6 +6715,16 @@ pub mod gateway_service_server {
             request: tonic::Request<super::ReportRunRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ReportRunResponse>,
+            tonic::Status,
+        >;
+        /// Replaces what the cluster knows of the orders that were given on the gateway's host, and audits
+        /// each beginning and end that is new. Policies decide it as RenewLease. CONFLICT if the digest
+        /// has changed since the last lease.
+        async fn report_local_orders(
+            &self,
+            request: tonic::Request<super::ReportLocalOrdersRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportLocalOrdersResponse>,
             tonic::Status,
         >;
     }
@@ -6891,6 +7019,52 @@ pub mod gateway_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportRunSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.GatewayService/ReportLocalOrders" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportLocalOrdersSvc<T: GatewayService>(pub Arc<T>);
+                    impl<
+                        T: GatewayService,
+                    > tonic::server::UnaryService<super::ReportLocalOrdersRequest>
+                    for ReportLocalOrdersSvc<T> {
+                        type Response = super::ReportLocalOrdersResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportLocalOrdersRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as GatewayService>::report_local_orders(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportLocalOrdersSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

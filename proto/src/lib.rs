@@ -7,6 +7,7 @@
 mod assessment;
 mod disk_space;
 pub mod health;
+mod local_orders;
 mod reverse_routes;
 mod routes;
 mod rpc;

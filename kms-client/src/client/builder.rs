@@ -126,6 +126,7 @@ impl ClientBuilder {
             refresh: std::sync::Mutex::new(None),
             ended: EndedIncarnations::default(),
             listed_runs: tokio::sync::watch::Sender::new(None),
+            local_orders_digest: tokio::sync::watch::Sender::new(None),
         };
         Ok(Client {
             inner: Arc::new(inner),

@@ -154,6 +154,8 @@ impl Client {
         });
         let (response, sent_at) = response.await?;
         self.inner.listed_runs.send_replace(response.runs);
+        let digest = response.local_orders_digest;
+        self.inner.local_orders_digest.send_replace(digest);
 
         let lease = Lease {
             index: response.index,

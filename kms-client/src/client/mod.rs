@@ -30,6 +30,7 @@ mod imports;
 pub(crate) mod join_channel;
 mod key_stream;
 mod keys;
+mod local_orders;
 mod logins;
 mod nodes;
 mod offline_allowance;
@@ -116,6 +117,8 @@ struct Inner {
     ended: EndedIncarnations,
     /// The runs of this gateway, as its last lease has listed them.
     listed_runs: tokio::sync::watch::Sender<Option<v1::GatewayRuns>>,
+    /// The digest of the calling gateway's local orders in its last lease.
+    local_orders_digest: tokio::sync::watch::Sender<Option<u64>>,
 }
 
 impl Client {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use common::error::Error;
 use common::generation::Generation;
+use common::local_order::LocalOrder;
 use common::reason::Reason;
 use common::status::Status;
 use envelope::id::ClusterId;
@@ -251,6 +252,10 @@ pub struct ClusterReport {
     /// By the id of a core gateway: up to 500 devices of which it is set to archive no payloads.
     /// For operators only.
     pub devices_without_payloads: BTreeMap<String, Vec<String>>,
+    /// By the id of a gateway: the orders of its own host that it last reported as in force. For
+    /// operators only.
+    #[doc(hidden)]
+    pub local_orders: BTreeMap<String, Vec<LocalOrder>>,
     /// The assessment of all this, for Ward's own programs.
     #[doc(hidden)]
     pub health: Health,
@@ -321,6 +326,7 @@ pub(crate) fn cluster_report_from_wire(
         seal_hints: seal_hints.collect(),
         gateways: gateways_from_wire(&status.gateways),
         devices_without_payloads: devices_without_payloads(&status.gateways),
+        local_orders: local_orders(&status.gateways),
         generation: Generation::new(status.generation),
         backups: status.backups.take().map(backup_status_from_wire),
         manual_seal: status.manual_seal.take().map(|seal| ManualSeal {
@@ -336,6 +342,16 @@ fn devices_without_payloads(gateways: &[v1::GatewayStatus]) -> BTreeMap<String, 
         let condition = gateway.health.as_ref()?.condition.as_ref()?;
         let devices = &condition.devices_without_payloads;
         (!devices.is_empty()).then(|| (gateway.gateway_id.clone(), devices.clone()))
+    });
+    reported.collect()
+}
+
+fn local_orders(gateways: &[v1::GatewayStatus]) -> BTreeMap<String, Vec<LocalOrder>> {
+    let with_orders = gateways.iter().filter(|it| !it.local_orders.is_empty());
+    let reported = with_orders.map(|gateway| {
+        let orders = gateway.local_orders.iter();
+        let orders = orders.filter_map(v1::LocalOrder::parse);
+        (gateway.gateway_id.clone(), orders.collect())
     });
     reported.collect()
 }

@@ -10,7 +10,7 @@ use crate::api::cluster::announce_gateway;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedResult, ForwardedWrite};
-use crate::api::gateways::{anchor, containment, orders, runs};
+use crate::api::gateways::{anchor, containment, local_orders, orders, runs};
 use crate::api::identities::{issue, join, stored_certificate};
 use crate::api::logins::login;
 use crate::api::request::RequestContext;
@@ -38,8 +38,7 @@ async fn call_handler(
             Ok((ForwardedResult::Certificate(certificate), index))
         }
         ForwardedWrite::ReportStoredCertificate(caller, command) => {
-            let index = stored_certificate::on_leader(&call(caller)?, command).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(stored_certificate::on_leader(&call(caller)?, command).await)
         }
         ForwardedWrite::AnnounceGateway(caller, announcement) => {
             let index = announce_gateway::on_leader(&call(caller)?, &announcement).await?;
@@ -66,28 +65,30 @@ async fn call_handler(
             Ok((ForwardedResult::Acknowledged, index))
         }
         ForwardedWrite::ReportRun(caller, command) => {
-            let index = runs::on_leader(&call(caller)?, command).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(runs::on_leader(&call(caller)?, command).await)
+        }
+        ForwardedWrite::ReportLocalOrders(caller, command) => {
+            reported(local_orders::on_leader(&call(caller)?, command).await)
         }
         ForwardedWrite::ReportArchive(caller, report) => {
-            let index = report::on_leader(&call(caller)?, report).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(report::on_leader(&call(caller)?, report).await)
         }
         ForwardedWrite::ReportOrders(caller, command) => {
-            let index = orders::on_leader(&call(caller)?, command).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(orders::on_leader(&call(caller)?, command).await)
         }
         ForwardedWrite::ReportRoutes(caller, report) => {
-            let index = follow::on_leader(&call(caller)?, report, None).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(follow::on_leader(&call(caller)?, report, None).await)
         }
         ForwardedWrite::ReportRouteProgress(caller, report, progress) => {
-            let index = follow::on_leader(&call(caller)?, report, Some(progress)).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(follow::on_leader(&call(caller)?, report, Some(progress)).await)
         }
         ForwardedWrite::AnchorArchive(caller, ledger) => {
-            let index = anchor::on_leader(&call(caller)?, ledger).await?;
-            Ok((ForwardedResult::Reported, index))
+            reported(anchor::on_leader(&call(caller)?, ledger).await)
         }
     }
+}
+
+/// The result of a write that returns only its index.
+fn reported(index: Result<u64, ApiError>) -> Result<(ForwardedResult, u64), ApiError> {
+    Ok((ForwardedResult::Reported, index?))
 }

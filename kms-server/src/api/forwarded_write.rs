@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{
-    AdoptOrders, AnchorArchive, Login, RecordRun, RecordStoredCertificate, ReportArchive,
+    AdoptOrders, AnchorArchive, Login, RecordLocalOrders, RecordRun, RecordStoredCertificate, ReportArchive,
 };
 use crate::state::{
     Addresses, GatewayRole, NodeId, OperatorRoles, RouteProgressRecord, RouteReportRecord, SpkiHash,
@@ -34,6 +34,7 @@ pub(crate) enum ForwardedWrite {
     ReportRun(ForwardedCaller, RecordRun),
     /// With the id of the run.
     AcknowledgeByRun(ForwardedCaller, Acknowledgement, u64),
+    ReportLocalOrders(ForwardedCaller, RecordLocalOrders),
 }
 
 #[derive(Serialize, Deserialize)]

@@ -67,6 +67,7 @@ services! {
         AnchorArchiveRequest: Forward = gateways::anchor::anchor;
         ReportOrdersRequest: Forward = gateways::orders::report;
         ReportRunRequest: Forward = gateways::runs::report;
+        ReportLocalOrdersRequest: Forward = gateways::local_orders::report;
     }
 
     // Gateways report and rewrap much in one request.
@@ -399,7 +400,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 138);
+        assert_eq!(paths.len(), 139);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -49,6 +49,7 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement()),
         ForwardedWrite::AcknowledgeByRun(caller(), acknowledgement(), 2),
         ForwardedWrite::ReportRun(caller(), super::runs::report()),
+        ForwardedWrite::ReportLocalOrders(caller(), super::local_orders::report()),
         ForwardedWrite::ReportArchive(caller(), Report(report())),
         ForwardedWrite::AnchorArchive(caller(), anchored),
         ForwardedWrite::ReportOrders(caller(), super::recovery::orders()),

@@ -68,6 +68,7 @@ fn record_ids_keep_their_bytes() {
         super::groups::ids(),
         super::runs::ids(),
         super::offline::ids(),
+        vec![RecordId::LocalOrders(text("core"))],
         super::operator_keys::ids(),
         super::routes::ids(),
         super::documents::ids(),
@@ -113,6 +114,7 @@ fn records_keep_their_bytes() {
     records.extend(super::groups::records());
     records.extend(super::runs::records());
     records.extend(super::offline::records());
+    records.push(Record::LocalOrders(super::local_orders::report().orders));
     records.extend(super::operator_keys::records());
     records.extend(super::routes::records());
     records.extend(super::documents::records());

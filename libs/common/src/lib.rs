@@ -29,6 +29,7 @@ pub mod ids;
 #[warn(missing_docs)]
 pub mod key_protection;
 pub mod known_store;
+pub mod local_order;
 pub mod local_time;
 #[warn(missing_docs)]
 pub mod login;

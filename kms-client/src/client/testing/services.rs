@@ -148,6 +148,7 @@ impl GatewayService for Shared {
             duration_ms: 600_000,
             group: String::new(),
             runs: None,
+            local_orders_digest: None,
         }))
     }
 
@@ -167,6 +168,13 @@ impl GatewayService for Shared {
     }
 
     async fn report_run(&self, _: Request<v1::ReportRunRequest>) -> Answer<v1::ReportRunResponse> {
+        Err(not_served())
+    }
+
+    async fn report_local_orders(
+        &self,
+        _: Request<v1::ReportLocalOrdersRequest>,
+    ) -> Answer<v1::ReportLocalOrdersResponse> {
         Err(not_served())
     }
 

@@ -25,6 +25,7 @@ pub(crate) mod renewals;
 mod reverse_routes;
 mod roles;
 mod routes;
+mod local_orders;
 mod runs;
 mod secrets;
 mod statements;

@@ -20,6 +20,7 @@ use ward_proto::v1::{
 use super::{address_conflicts, assess, certificates, clones, health, node_status, security};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
+use crate::api::gateways::local_orders;
 use crate::api::request::RequestContext;
 use crate::api::{backups, convert, documents, member_scope};
 use crate::containment::Leases;
@@ -98,6 +99,10 @@ fn redact(status: &mut GetClusterStatusResponse) {
             *fault = Status::bad("its audit log has a fault", remedy).into();
         }
         node.backup_status = None;
+    }
+
+    for gateway in &mut status.gateways {
+        gateway.local_orders.clear();
     }
 
     let gateways = status.gateways.iter_mut();
@@ -369,6 +374,7 @@ fn gateways(
             pid: gateway.pid,
             announced_ms: gateway.announced_ms,
             health: reported.remove(&gateway.gateway_id),
+            local_orders: local_orders::in_force(index, &gateway.gateway_id),
         });
         status.collect()
     })

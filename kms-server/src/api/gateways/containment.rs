@@ -8,7 +8,7 @@ use ward_proto::v1::{
     RenewLeaseResponse,
 };
 
-use super::runs;
+use super::{local_orders, runs};
 use crate::api::devices::resource;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{Acknowledgement, ForwardedCaller, ForwardedWrite};
@@ -151,5 +151,6 @@ async fn grant(
         duration_ms: u64::try_from(duration.as_millis()).unwrap_or(u64::MAX),
         group: group.unwrap_or_default(),
         runs: replica.read(|index| runs::listed(index, gateway)),
+        local_orders_digest: replica.read(|index| local_orders::known_digest(index, gateway)),
     })
 }

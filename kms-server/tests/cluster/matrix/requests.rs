@@ -560,7 +560,7 @@ fn other(row: &Row, holder: &Holder) -> Vec<u8> {
         (
             "ListKeys" | "ListAliases" | "ListDevices" | "GetClusterStatus" | "Watch"
             | "RenewLease" | "ReportOrders" | "ListAuditFiles" | "ReadAuditAnchors"
-            | "ReadArchiveAnchors" | "ListAuthorities",
+            | "ReadArchiveAnchors" | "ListAuthorities" | "ReportLocalOrders",
             _,
         ) => Vec::new(),
         _ => unknown(row),

@@ -34,6 +34,7 @@ mod key_names;
 mod key_ring;
 mod keys;
 mod linked_login;
+mod local_orders;
 mod login;
 mod login_provider;
 mod operator_keys;
@@ -105,6 +106,7 @@ pub use keys::{
     SetKeyState, SetVersionState,
 };
 pub use linked_login::LinkedLogin;
+pub use local_orders::RecordLocalOrders;
 pub use login::Login;
 pub use login_provider::{DeleteLoginProvider, SetLoginProvider};
 pub use operator_keys::{DeclareKeyProtection, SetOperatorEnd};
@@ -349,9 +351,11 @@ commands! {
     90 settle_at_one_end: SettleAtOneEnd(SettleAtOneEnd), 14, urgent, none;
     /// Ends the certificates of a gateway's former hosts.
     91 end_replaced_hosts: EndReplacedHosts(EndReplacedHosts), 14, urgent, none;
+    /// Records the orders that were given on a gateway's own host.
+    92 record_local_orders: RecordLocalOrders(RecordLocalOrders), 14, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    92 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    93 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -383,6 +387,7 @@ impl Command {
                 | Self::AcknowledgeContainment(_)
                 | Self::AcknowledgeByRun(_)
                 | Self::RecordRun(_)
+                | Self::RecordLocalOrders(_)
                 | Self::ConfirmSingleHost(_)
                 | Self::SettleContainment(_)
                 | Self::ForgetGateway(_)

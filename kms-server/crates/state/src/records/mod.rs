@@ -221,6 +221,8 @@ pub enum RecordId {
     PlainTextEnd(String),
     /// What all former hosts of a gateway were; none if that is not known.
     FormerRole(String),
+    /// The orders that were given on a gateway's own host, by its id.
+    LocalOrders(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -355,6 +357,7 @@ pub enum Record {
     /// An epoch.
     PlainTextEnd(u64),
     FormerRole(id::GatewayRole),
+    LocalOrders(Vec<common::local_order::LocalOrder>),
 }
 
 impl RecordId {
@@ -418,7 +421,7 @@ macro_rules! sealed_field {
             | Record::Group(_) | Record::FormerGroups(_) | Record::Statement(_)
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::PersonLink(_) | Record::DefaultAllowance(_) | Record::OwnAllowance
-            | Record::PlainTextEnd(_) | Record::FormerRole(_)
+            | Record::PlainTextEnd(_) | Record::FormerRole(_) | Record::LocalOrders(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)
