@@ -8,6 +8,7 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use common::local_order::LocalOrder;
 use common::text::counted;
 use common::time::rounded;
 use routes::EntryError;
@@ -64,6 +65,17 @@ pub enum Request {
         device: String,
         epoch: u64,
     },
+    /// To read the file of local orders now, and to end the flows that they forbid, which is waited
+    /// for a moment: [`AppliedOrders`]. A process before 0.5.0 closes the connection instead.
+    ApplyLocalOrders,
+}
+
+/// The local orders that a process follows.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub struct AppliedOrders {
+    pub in_force: Vec<LocalOrder>,
+    /// How many flows that they forbid have not ended yet.
+    pub open_flows: usize,
 }
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -135,6 +147,12 @@ pub struct Status {
     /// The devices of which a core is set to archive no payloads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub devices_without_payloads: Vec<String>,
+    /// The orders of its own host that are in force.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub local_orders: Vec<LocalOrder>,
+    /// Why those may differ from their file, and what to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_orders_error: Option<String>,
 }
 
 /// An address that moves between the hosts of an edge group.
@@ -264,7 +282,7 @@ pub fn send_request<T: DeserializeOwned>(
 ) -> io::Result<AdminResponse<T>> {
     let mut stream = UnixStream::connect(SocketPath::of(socket)?.path())?;
     // A gateway that hangs must not hang the command that is to find that out.
-    if matches!(request, Request::Status | Request::Settings) {
+    if matches!(request, Request::Status | Request::Settings | Request::ApplyLocalOrders) {
         stream.set_read_timeout(Some(QUERY_TIMEOUT))?;
     }
     stream.write_all(&line(request)?)?;

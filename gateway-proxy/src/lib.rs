@@ -28,6 +28,8 @@
 //! * When a device may communicate: `admission/`
 //! * Its offline allowance: `admission/device.rs`; a restart without the KMS: `admission/saved.rs`
 //! * How its orders and leases arrive: `process/containment_sync.rs`
+//! * Orders that are given on the gateway's own host: `local_orders/` has their files,
+//!   `process/control_plane/local_orders.rs` follows them, `admission/device/local.rs` applies them
 //! * Why it is refused: `admission/refusal.rs`
 //! * What a refused device receives: `flow/reject.rs`
 //! * Enforcing a route's rules: `socket/filter/`
@@ -91,6 +93,7 @@ pub mod firewall;
 pub mod flow;
 pub mod host_address;
 pub mod limits;
+pub mod local_orders;
 pub mod marks;
 pub mod memory;
 pub mod port;

@@ -54,7 +54,8 @@ impl PortFiles {
     }
 
     /// `None` unless the kernel was checked in the last few seconds.
-    pub(crate) fn loaded(&self) -> Option<LoadedPort> {
+    #[must_use]
+    pub fn loaded(&self) -> Option<LoadedPort> {
         let loaded: LoadedPort = read_json(&self.0.join(LOADED)).ok()?;
         let age = sys::clock::boottime().checked_sub(Duration::from_secs(loaded.checked_s))?;
         let is_this_boot = !loaded.boot_id.is_empty() && loaded.boot_id == sys::clock::boot_id();

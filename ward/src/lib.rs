@@ -83,6 +83,7 @@ mod known_device;
 mod known_services;
 pub(crate) mod layout;
 mod listing;
+mod local_order_text;
 mod lockout_option;
 mod login_folder;
 mod loopback_console;

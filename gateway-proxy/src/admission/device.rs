@@ -1,6 +1,8 @@
 //! What is known of one device: the order for it, how long that may be acted on, and its live
 //! flows. Owned by [`super::DeviceTable`].
 
+mod local;
+
 use std::collections::HashMap;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
@@ -17,6 +19,7 @@ use kms_client::model::ContainLevel;
 use net::identity::{FormerIncarnations, Lineage};
 use tokio::sync::Notify;
 
+pub(super) use self::local::LocalRestrictions;
 use super::DenyReason;
 use super::lease::{ForwardingLease, nanoseconds};
 use super::policies::{FlowAuthorizer, FlowTarget};
@@ -54,6 +57,7 @@ pub struct DeviceAccess {
     lease: Arc<ForwardingLease>,
     authorizer: Arc<FlowAuthorizer>,
     former: FormerIncarnations,
+    local: Arc<LocalRestrictions>,
     /// In nanoseconds; outside the lock, since it is read before every write.
     allowance_ns: AtomicU64,
     /// Locked when a flow opens or ends and when an order comes, never for a flow's bytes.
@@ -108,6 +112,7 @@ impl DeviceAccess {
             Arc<FlowAuthorizer>,
             FormerIncarnations,
         ),
+        local: Arc<LocalRestrictions>,
         stopped: Arc<Notify>,
     ) -> Self {
         Self {
@@ -115,6 +120,7 @@ impl DeviceAccess {
             lease,
             authorizer,
             former,
+            local,
             allowance_ns: AtomicU64::new(0),
             state: Mutex::default(),
             stopped,
@@ -211,7 +217,7 @@ impl DeviceAccess {
         if let Some(live) = self.state().flows.get_mut(&id) {
             live.peer = Some(Arc::clone(peer));
         }
-        if self.former.refuses(peer) {
+        if self.former.refuses(peer) || self.local.refuses(peer) {
             Err(DenyReason::Denied)
         } else {
             Ok(())
@@ -351,7 +357,7 @@ impl DeviceAccess {
 
     /// Whether order and policies let a flow be forwarded.
     fn rule(&self, containment: &ContainmentState, target: &FlowTarget) -> Result<(), DenyReason> {
-        if !containment.allows(&target.service) {
+        if !containment.allows(&target.service) || self.local.isolates(&self.device) {
             return Err(DenyReason::Contained);
         }
         if target.plaintext && containment.is_plain_text_ended {

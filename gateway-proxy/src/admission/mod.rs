@@ -38,6 +38,7 @@ use protocols::protocol::Protocol;
 pub use saved::{SavedState, SavedStateFile};
 use tokio::sync::Notify;
 
+use self::device::LocalRestrictions;
 use self::policies::{FlowAuthorizer, FlowTarget};
 use self::refusal::RejectReason;
 use crate::limits::DEVICES_MAX;
@@ -149,6 +150,7 @@ struct Shared {
     lease: Arc<ForwardingLease>,
     authorizer: Arc<FlowAuthorizer>,
     former: FormerIncarnations,
+    local: Arc<LocalRestrictions>,
     /// The edge group that this gateway is a member of.
     group: Mutex<Option<String>>,
     /// That of every containment below. Locked while they change.
@@ -263,6 +265,9 @@ impl DeviceTable {
         else {
             return Leave::Unknown;
         };
+        if self.0.local.isolates(device) {
+            return Leave::Forbidden;
+        }
         match containment.level {
             ContainLevel::Isolate | ContainLevel::Revoke => Leave::Forbidden,
             ContainLevel::None | ContainLevel::Observe | ContainLevel::Restrict => {
@@ -378,6 +383,7 @@ impl DeviceTable {
             Arc::new(DeviceAccess::new(
                 device.clone(),
                 (lease, authorizer, former),
+                Arc::clone(&self.0.local),
                 changed,
             ))
         };

@@ -31,6 +31,7 @@ use crate::config::{CoreConfig, ReverseListener};
 use crate::drain::Drain;
 use crate::flow::reject::Rejecter;
 use crate::limits::{HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX, TUNNELS_MAX};
+use crate::local_orders::NewTunnels;
 use crate::socket::listener::Listener;
 use crate::socket::tls::files::FilesError;
 use crate::timeouts::Timeouts;
@@ -46,6 +47,7 @@ pub struct CoreContext {
     resumable: Arc<ResumeRegistry>,
     rejecter: Rejecter,
     tunnels: Arc<Semaphore>,
+    pub(crate) new_tunnels: NewTunnels,
     /// Which incarnation this gateway is.
     own: Arc<Lineage>,
     timeouts: Timeouts,
@@ -78,6 +80,7 @@ impl CoreContext {
             tls,
             taps,
             admission: Admission::new(device_table),
+            new_tunnels: NewTunnels::default(),
             offers: Arc::new(ReverseTunnels::new(&config.reverse)),
             resumable: Arc::new(ResumeRegistry::new(timeouts.resume_hold)),
             rejecter: Rejecter::new(timeouts.refusal),

@@ -118,7 +118,9 @@ pub(super) async fn serve_offer(
     service: ServiceName,
     drain: &Drain,
 ) -> Result<(), TunnelError> {
-    let Some(device) = device_of(certificate) else {
+    // The offers of a refused edge would delay the flows that another edge of its group can serve.
+    let is_refused = shared.admission.devices.refuses_edge(&*tunnel.lineage()?);
+    let Some(device) = device_of(certificate).filter(|_| !is_refused) else {
         tunnel.abort(FlowNumber::CONNECTION, RejectReason::Denied.as_str());
         return Ok(());
     };

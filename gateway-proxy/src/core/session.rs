@@ -47,7 +47,12 @@ pub(super) async fn establish(
     let tls = shared.tls.load_full();
     let source = accepted.source;
     match handshake::accept(accepted.tcp, tls, timeout).await {
-        Ok((tunnel, certificate)) => Some((tunnel, Box::new(certificate))),
+        Ok((mut tunnel, certificate)) => {
+            if let Ok(lineage) = tunnel.lineage() {
+                shared.new_tunnels.push(&lineage);
+            }
+            Some((tunnel, Box::new(certificate)))
+        }
         Err(error) => {
             telemetry::tunnel_refused("HANDSHAKE");
             report::tunnel_refused(source, &error);

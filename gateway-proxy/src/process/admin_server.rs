@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::cluster_routes::{Outcome, RouteEvent};
-use super::control_plane::SharedStatus;
+use super::control_plane::{LocalOrderFollower, SharedStatus};
 use super::draining::CHECK_INTERVAL;
 use crate::admin::{self, AdminResponse, MemoryState, Request, SOCKET, Status};
 use crate::admission::{DeviceTable, OrderId};
@@ -61,6 +61,7 @@ pub(super) struct AdminState {
     pub(super) file: Arc<ArcSwap<LoadedConfig>>,
     pub(super) health: Health,
     pub(super) device_table: DeviceTable,
+    pub(super) local_orders: Arc<LocalOrderFollower>,
     pub(super) cores: HealthChecker,
     pub(super) routes: watch::Receiver<Arc<Outcome>>,
     pub(super) reporting: SharedStatus,
@@ -133,6 +134,10 @@ impl AdminState {
                 self.obeys(Generation::new(generation), &device, epoch)
                     .await,
             ),
+            Request::ApplyLocalOrders => match self.local_orders.apply_now().await {
+                Ok(applied) => done(applied),
+                Err(error) => refused(&error),
+            },
             Request::Reload { file } => match self.is_own(&file) {
                 Ok(()) => self.run_command(AdminCommand::Reload).await,
                 Err(error) => refused(&error),
@@ -192,6 +197,8 @@ impl AdminState {
             floating: self.health.floating_addresses(),
             disks: self.health.disks(),
             devices_without_payloads: self.health.devices_without_payloads().to_vec(),
+            local_orders: self.local_orders.in_force(),
+            local_orders_error: self.local_orders.error(),
             cluster_routes: self.routes.borrow().state(&self.health),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }

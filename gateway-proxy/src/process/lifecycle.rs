@@ -96,6 +96,7 @@ impl GatewayProcess {
             file: Arc::clone(&file),
             health: gateway.health().clone(),
             device_table: gateway.device_table(),
+            local_orders: gateway.follow_local_orders(&config.state_dir),
             cores: gateway.cores(),
             routes: routes.outcome(),
             reporting: gateway.reporting_status(),
@@ -135,6 +136,7 @@ impl GatewayProcess {
         });
         let state_dir = self.state_dir();
         self.gateway.acknowledge_orders(&state_dir);
+        self.gateway.begin_local_orders(&self.desk.local_orders);
         self.accept().await?;
         self.routes
             .save_and_report(&state_dir, &self.desk.device_table, &self.desk.health);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use common::document::DocumentKind;
 use common::error::Error;
+use common::local_order::LocalOrder;
 use common::reason::Reason;
 use kms_client::Client;
 use kms_client::documents::Class;
@@ -82,6 +83,8 @@ pub struct Gateway {
     pub disabled_keys: BTreeSet<String>,
     /// The devices of which it is set to archive no payloads.
     pub without_payloads: BTreeSet<String>,
+    /// The orders of its own host that it last reported as in force.
+    pub local_orders: Vec<LocalOrder>,
 }
 
 impl Gateway {
@@ -110,6 +113,7 @@ impl Gateway {
             condition,
             disabled_keys: BTreeSet::new(),
             without_payloads: BTreeSet::new(),
+            local_orders: Vec::new(),
         }
     }
 
@@ -132,6 +136,7 @@ impl Default for Gateway {
             condition: GatewayCondition::default(),
             disabled_keys: BTreeSet::new(),
             without_payloads: BTreeSet::new(),
+            local_orders: Vec::new(),
         }
     }
 }
@@ -307,6 +312,9 @@ async fn gateways_and_backups(
     for gateway in &mut gateways {
         if let Some(devices) = report.devices_without_payloads.get(&gateway.id) {
             gateway.without_payloads = devices.iter().cloned().collect();
+        }
+        if let Some(orders) = report.local_orders.get(&gateway.id) {
+            gateway.local_orders.clone_from(orders);
         }
         if gateway.faults.iter().any(|fault| fault == NO_DATA_KEY) {
             gateway.disabled_keys = Box::pin(disabled_keys(client)).await;

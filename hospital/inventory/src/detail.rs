@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use collector_api::refusal::RefusalReason;
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
+use common::local_order::LocalOrder;
 use common::reason::Reason;
 use kms_client::Client;
 use serde::Serialize;
@@ -36,6 +37,9 @@ pub struct Detail {
     pub events: Vec<v1::Event>,
     /// Whether it gets through, and why not.
     pub diagnosis: Diagnosis,
+    /// The orders on the hosts of gateways that concern it, each with the id of its gateway.
+    #[serde(skip)]
+    pub local_orders: Vec<(String, LocalOrder)>,
     /// What could not be read or was lost.
     pub notices: Vec<Notice>,
 }
@@ -119,6 +123,7 @@ impl Detail {
         answers.events.retain(|it| it.time_ms >= since_ms);
         Ok(Self {
             diagnosis: snapshot.diagnose(&row),
+            local_orders: snapshot.local_orders(&row),
             comparison: row.comparison(),
             row,
             facts: answers.described.facts,

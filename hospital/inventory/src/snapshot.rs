@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use collector_api::CollectorClient;
 use collector_api::v1::{Firewall, ObservedDevice};
 use common::error::Error;
+use common::local_order::LocalOrder;
 use futures::channel::oneshot;
 use futures::future::LocalBoxFuture;
 use kms_client::Client;
@@ -171,6 +172,12 @@ impl Snapshot {
         self.diagnoser().diagnose(row)
     }
 
+    /// The orders on the hosts of gateways that concern a row, each with the id of its gateway.
+    #[must_use]
+    pub fn local_orders(&self, row: &Row) -> Vec<(String, LocalOrder)> {
+        self.diagnoser().local_orders(row)
+    }
+
     fn diagnoser(&self) -> Diagnoser<'_> {
         let those = |is_selected: fn(&GatewayRow) -> bool| {
             Vec::from_iter(self.gateways.iter().filter(|row| is_selected(row)))
@@ -178,6 +185,7 @@ impl Snapshot {
         Diagnoser {
             cores: those(|row| row.gateway.role == GatewayRole::Core),
             faulty: those(|row| !row.gateway.faults.is_empty()),
+            with_local_orders: those(|row| !row.gateway.local_orders.is_empty()),
             refusals: &self.refusals,
             gateways: &self.gateways,
             groups: &self.groups,

@@ -33,6 +33,7 @@ mod health;
 mod imports;
 mod incarnations;
 mod key_streams;
+mod local_orders;
 mod login_provider;
 mod logins;
 mod matrix;

@@ -525,6 +525,10 @@ fn run_gateway(verb: &GatewayVerb, format: Format) -> Result<(), Failure> {
         GatewayVerb::Reload(which) => gateways::admin::reload(&which.config, format),
         GatewayVerb::Drain(arguments) => gateways::admin::drain(arguments),
         GatewayVerb::Upgrade(arguments) => gateways::admin::upgrade(arguments),
+        GatewayVerb::Isolate(arguments) => gateways::local_orders::isolate(arguments, format),
+        GatewayVerb::Release(arguments) => gateways::local_orders::release(arguments, format),
+        GatewayVerb::Refuse(arguments) => gateways::local_orders::refuse(arguments, format),
+        GatewayVerb::Accept(arguments) => gateways::local_orders::accept(arguments, format),
         GatewayVerb::FirewallRules(arguments) => gateways::firewall_rules::run(arguments, format),
     }
 }

@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 
-fn echo() -> std::net::SocketAddr {
+pub(crate) fn echo() -> std::net::SocketAddr {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();
     std::thread::spawn(move || {
@@ -21,7 +21,7 @@ fn echo() -> std::net::SocketAddr {
     address
 }
 
-fn pass(device: &mut TcpStream, bytes: &[u8]) {
+pub(crate) fn pass(device: &mut TcpStream, bytes: &[u8]) {
     device.write_all(bytes).unwrap();
     let mut back = vec![0; bytes.len()];
     device.read_exact(&mut back).unwrap();

@@ -57,6 +57,7 @@ mod inventory_observed;
 mod keys;
 mod languages;
 mod lifecycle;
+mod local_orders;
 mod medallion;
 mod membership;
 mod memory;

@@ -231,6 +231,7 @@ fn cached_detail(current: &Current, row: &Row) -> Detail {
         events: Vec::new(),
         diagnosis: current.snapshot.diagnose(row),
         notices: Vec::new(),
+        local_orders: current.snapshot.local_orders(row),
     }
 }
 

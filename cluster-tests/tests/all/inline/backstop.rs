@@ -90,6 +90,31 @@ fn a_box_notes_direct_datagrams_only_for_hosts_at_its_port() {
     assert!(!noted.contains("10.1.0.65"), "{noted}");
 }
 
+// Mutation: the rules process does not read the local orders.
+#[test]
+#[ignore = "ci: real processes"]
+fn a_local_order_isolates_the_port_of_a_box_only_if_that_is_filtered() {
+    let Some(mut lab) = Lab::new(&[("box", "10.1.0.9")], "tc") else {
+        return;
+    };
+    lab.sh("box", CABLES);
+    fs::write(lab.dir.path().join("box.toml"), settings()).expect("a file");
+    let rules = lab.dir.path().join("s/port-rules.json");
+    fs::write(&rules, port_rules("enforce").to_string()).expect("a file");
+    start_following(&mut lab);
+
+    let alarm = "out 10.3.0.7 udp 40000>2576 plain";
+    let isolate = "\"$WARD\" gateway isolate mon-1 --force --config box.toml";
+    assert!(lab.sh("box", isolate).contains("port is isolated too"));
+    assert!(!passed_frames(&lab).contains(alarm));
+
+    lab.sh("box", "\"$WARD\" gateway release mon-1 --config box.toml");
+    assert!(passed_frames(&lab).contains(alarm));
+
+    fs::write(&rules, port_rules("audit").to_string()).expect("a file");
+    assert!(lab.sh("box", isolate).contains("does NOT filter its port"));
+}
+
 fn passed_frames(lab: &Lab) -> BTreeSet<String> {
     let command = format!("python3 '{}'", script("frames.py").display());
     lab.sh("box", &command).lines().map(str::to_owned).collect()

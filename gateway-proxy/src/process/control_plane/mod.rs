@@ -4,6 +4,7 @@
 mod announce;
 mod apply_config;
 mod archive_format;
+mod local_orders;
 mod reports;
 mod retention_reports;
 mod settings_copy;
@@ -35,6 +36,7 @@ use tokio::sync::{mpsc, watch};
 pub(super) use self::apply_config::PreparedConfig;
 use self::apply_config::open_routes;
 use self::archive_format::FormatSource;
+pub(super) use self::local_orders::LocalOrderFollower;
 use self::reports::Reports;
 pub(super) use self::reports::SharedStatus;
 use self::retention_reports::HoldSource;

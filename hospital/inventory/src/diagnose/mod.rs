@@ -5,6 +5,7 @@ mod answers;
 mod diagnosis;
 mod direct;
 mod gateway_absence;
+mod local_orders;
 mod path;
 mod reasons;
 mod refusal;
@@ -41,6 +42,7 @@ pub(crate) struct Diagnoser<'a> {
     /// Of `gateways`, which may be as many as the devices: the cores, and those with faults.
     pub(crate) cores: Vec<&'a GatewayRow>,
     pub(crate) faulty: Vec<&'a GatewayRow>,
+    pub(crate) with_local_orders: Vec<&'a GatewayRow>,
     pub(crate) groups: &'a EdgeGroups,
     pub(crate) refusals: &'a Refusals,
     pub(crate) is_observed: bool,
@@ -68,6 +70,7 @@ impl Diagnoser<'_> {
                 contained(row, unserved, now_ms)
                     .map(|order| with_failure(self.with_absent_edge(order, row)))
             })
+            .or_else(|| self.by_local_order(row))
             .or_else(|| unserved.map(without_gateway))
             .or_else(|| route_failed(row))
             .or_else(|| reverse::failed(row))

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use common::disk::DiskReport;
+use common::local_order::LocalOrder;
 use common::status::Status;
 use common::version::ProgramReport;
 use kms_client::health::{DiskOwner, Health, Subject, Verdict};
@@ -19,6 +20,7 @@ use super::{backups, disks, failed_routes, health, versions};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
+use crate::local_order_text;
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
 use crate::screen;
@@ -178,6 +180,9 @@ struct GatewayView {
     devices: Option<u32>,
     /// What it does not do for devices that it should serve.
     faults: Vec<FaultView>,
+    /// The orders of its own host that it last reported as in force; absent without any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    local_orders: Vec<LocalOrder>,
     /// Empty without a recent report.
     disks: Vec<DiskReport>,
     #[serde(skip)]
@@ -259,6 +264,7 @@ impl GatewayView {
         let disks = disks::of(&report.health, &DiskOwner::Gateway(gateway.id.clone()));
         let programs = report.health.programs();
         let program = programs.gateways.get(&gateway.id);
+        let local_orders = report.local_orders.get(&gateway.id);
 
         Self {
             role: gateway.role.as_str(),
@@ -278,6 +284,7 @@ impl GatewayView {
                     for_s: fault.lasts.as_secs(),
                 })
                 .collect(),
+            local_orders: local_orders.cloned().unwrap_or_default(),
             state: disks::health_cell(verdict, &disks),
             disks,
             id: gateway.id.clone(),
@@ -358,6 +365,11 @@ impl StatusView {
         }
     }
 
+    fn local_orders(&self) -> String {
+        let lines = |it: &GatewayView| local_order_text::lines(&it.id, &it.local_orders);
+        self.gateways.iter().map(lines).collect()
+    }
+
     /// A line for the seals, and one for each thing that is sealed.
     fn seals(&self) -> String {
         let mut text = String::new();
@@ -432,6 +444,7 @@ impl Output for StatusView {
         if !self.gateways.is_empty() || !self.groups.is_empty() {
             summary += &line("gateways", &self.gateway_status);
         }
+        summary += &self.local_orders();
         summary.extend(self.route_status.iter().map(|it| line("routes", it)));
         let format = self.upgrade();
         let generation = match self.generation {

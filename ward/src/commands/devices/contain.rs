@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
 use inventory::containment::{BYPASS_REMEDY, bypass_notes};
+use common::local_order::LocalOrderKind;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
 use segments::care::{self, OrderGuard};
@@ -21,6 +22,7 @@ use crate::containment::order::Level;
 use crate::containment::route_checks::{self, note_bypasses};
 use crate::error::{Failure, Reason};
 use crate::notices::print_warnings;
+use crate::local_order_text;
 use crate::output::print_note;
 
 /// Contains devices, and waits as long as was asked.
@@ -211,7 +213,23 @@ pub(super) async fn release(
         let report = ReportView::new(device, Some(true), Vec::new());
         Outcome::ordered(report, failure).with_firewall(firewall)
     };
-    each::run(global, client, ids, order_one, follow).await
+    let released = each::run(global, client, ids, order_one, follow).await;
+    if released.is_ok() {
+        Box::pin(note_local_orders(client, ids)).await;
+    }
+    released
+}
+
+/// A release ends no isolation that was ordered on a gateway's own host.
+async fn note_local_orders(client: &Client, ids: &[String]) {
+    let report = client.cluster_report().await;
+    for (gateway, orders) in report.map(|it| it.local_orders).unwrap_or_default() {
+        for order in orders {
+            if order.kind == LocalOrderKind::IsolateDevice && ids.contains(&order.target) {
+                print_note(local_order_text::sentence(&gateway, &order));
+            }
+        }
+    }
 }
 
 /// What `show` shows of a device's containment.

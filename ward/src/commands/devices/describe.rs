@@ -18,6 +18,7 @@ use super::plaintext;
 use crate::error::{Failure, Reason};
 use crate::known_device::with_nearest;
 use crate::notices::print_notices;
+use crate::local_order_text;
 use crate::output::{Format, Output, print, print_note};
 use crate::route::DeviceName;
 use crate::text::Table;
@@ -112,6 +113,10 @@ pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Resu
         let device = device.with_observed(&detail.row, ObservedView::detailed(&detail));
         device.in_plain(plain.as_ref())
     });
+    for (gateway, order) in &detail.local_orders {
+        let sentence = local_order_text::sentence(gateway, order);
+        view.warnings.push(sentence);
+    }
     print(format, &Description { view, detail })
 }
 

@@ -13,6 +13,7 @@ use gateway_proxy::config::{ChangeKind, ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::{UPGRADE_DRAIN_MAX, UPGRADE_DRAIN_TIMEOUT};
+use gateway_proxy::local_orders::LocalOrdersFile;
 use gateway_proxy::undone;
 use serde::Serialize;
 
@@ -21,6 +22,7 @@ use crate::duration::{self, written};
 use crate::error::{Failure, Reason};
 use crate::gateway_socket::{Running, flows_of};
 use crate::host::gateway_file::load;
+use crate::local_order_text;
 use crate::output::{Format, Output, line, print, print_note};
 use crate::text::Table;
 
@@ -91,7 +93,8 @@ fn timeout(text: &str, longest: Duration) -> Result<Duration, Error> {
 /// Shows the gateway's status, with the former processes that still drain their flows.
 pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     let gateway = Running::of(config)?;
-    let now = gateway.request(&Request::Status)?;
+    let now = gateway.request(&Request::Status);
+    let now = now.inspect_err(|_| note_stored_orders(&gateway.state_dir))?;
     // A file that cannot be used is not what it runs by.
     let read = LoadedConfig::load(config).ok();
     let settings = gateway.settings()?;
@@ -117,6 +120,14 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
             undone_file: undone::path(&gateway.state_dir),
         },
     )
+}
+
+/// For a gateway that does not answer: the local orders that it follows from its next start.
+fn note_stored_orders(state_dir: &Path) {
+    let orders = LocalOrdersFile::new(state_dir).load().unwrap_or_default();
+    for order in orders.iter().flatten().filter(|it| it.is_in_force()) {
+        print_note(local_order_text::sentence("this gateway", order));
+    }
 }
 
 pub(crate) fn flows(config: &Path, format: Format) -> Result<(), Failure> {
@@ -257,6 +268,7 @@ impl Output for StatusView {
         text += &program_lines(&self.now);
         text += &disk_lines("", &self.now.disks);
         text += &group_lines(&self.now);
+        text += &local_order_lines(&self.now);
         text += &payloads_line(&self.now.devices_without_payloads);
         if *plain_flows > 0 {
             text += &format!("PLAIN TEXT: {plain_flows} flows bypass the cores, under an order\n");
@@ -298,6 +310,14 @@ fn group_lines(status: &Status) -> String {
     let group = status.group.iter().map(|name| format!("group: {name}\n"));
     let floating = status.floating.iter().map(|it| it.line() + "\n");
     group.chain(floating).collect()
+}
+
+fn local_order_lines(status: &Status) -> String {
+    let mut text = local_order_text::lines(&status.id, &status.local_orders);
+    if let Some(error) = &status.local_orders_error {
+        text += &format!("LOCAL ORDERS: {error}\n");
+    }
+    text
 }
 
 fn payloads_line(devices: &[String]) -> String {

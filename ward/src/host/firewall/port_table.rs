@@ -4,9 +4,12 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use common::local_order::{LocalOrder, LocalOrderKind};
 use gateway_proxy::config::{Config, Inline};
+use gateway_proxy::local_orders::LocalOrdersFile;
 use gateway_proxy::port::{LoadedPort, PortFiles};
 use inventory::PortMode;
+use kms_client::documents::PortRules;
 use prost_reflect::prost::Message;
 use segments::port::PortFilter;
 use segments::port_nft::{TABLE, script};
@@ -21,6 +24,8 @@ use crate::output::json;
 
 pub(crate) struct PortTable {
     files: PortFiles,
+    /// The orders of this host, as they were last readable.
+    local_orders: Vec<LocalOrder>,
     auditor: Auditor,
     boot_script: Option<PathBuf>,
     /// What this process has loaded last, and what the kernel listed then.
@@ -57,6 +62,7 @@ impl PortTable {
             evidence: StatusFile::in_memory(files.loaded_path()),
             latest_audit: StatusFile::in_memory(files.audit_path()),
             files,
+            local_orders: Vec::new(),
             boot_script: boot_script.map(|path| path.with_extension("port.nft")),
             loaded: None,
             confirmed: None,
@@ -95,7 +101,7 @@ impl PortTable {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             read => read.map_err(|it| Failure::io("cannot read the rules of the port", &it))?,
         };
-        let filter = PortFilter::new(&rules);
+        let filter = self.filter(&rules, config);
         self.is_isolated = filter.mode == PortMode::Isolate;
 
         let scripts = Scripts {
@@ -112,6 +118,23 @@ impl PortTable {
             rules,
         });
         Ok(())
+    }
+
+    /// The cluster's rules, unless an order of this host isolates the port's device.
+    fn filter(&mut self, rules: &PortRules, config: &Config) -> PortFilter {
+        // As in the gateway, which reports it, a lost or damaged file ends no order.
+        if let Ok(Some(orders)) = LocalOrdersFile::new(&config.state_dir).load() {
+            self.local_orders = orders;
+        }
+
+        let has_order = |device: &String| {
+            let mut orders = self.local_orders.iter();
+            orders.any(|order| order.applies_to(LocalOrderKind::IsolateDevice, device))
+        };
+        PortFilter::new(&PortRules {
+            is_isolated: rules.is_isolated || rules.devices.iter().any(has_order),
+            ..rules.clone()
+        })
     }
 
     /// Renews the evidence and the audit. The caller knows that the kernel has not lost the rules

@@ -22,6 +22,7 @@ use std::time::Duration;
 use common::backoff::Backoff;
 use gateway_proxy::config::{Config, SavedRoutes};
 use gateway_proxy::firewall::{GapLog, WatchedFile, rules_of};
+use gateway_proxy::local_orders::LocalOrdersFile;
 use gateway_proxy::port::PortFiles;
 use sys::clock::boottime;
 
@@ -94,6 +95,7 @@ impl Follower {
             options.config.clone(),
             SavedRoutes::path(&settings.state_dir),
             PortFiles::new(&settings.state_dir).rules_path(),
+            LocalOrdersFile::new(&settings.state_dir).path(),
         ];
         let mut outputs = vec![loader.retained_path(), loader.answers_path()];
         outputs.extend(options.boot_script.clone());
