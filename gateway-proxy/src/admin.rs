@@ -282,7 +282,10 @@ pub fn send_request<T: DeserializeOwned>(
 ) -> io::Result<AdminResponse<T>> {
     let mut stream = UnixStream::connect(SocketPath::of(socket)?.path())?;
     // A gateway that hangs must not hang the command that is to find that out.
-    if matches!(request, Request::Status | Request::Settings | Request::ApplyLocalOrders) {
+    if matches!(
+        request,
+        Request::Status | Request::Settings | Request::ApplyLocalOrders
+    ) {
         stream.set_read_timeout(Some(QUERY_TIMEOUT))?;
     }
     stream.write_all(&line(request)?)?;

@@ -37,6 +37,7 @@
 //! * TLS that is too old: `socket/tls/device.rs`; on a route with rules: `edge/device_tls.rs`
 //! * Devices and servers that keep their addresses: `socket/transparent.rs`
 //! * Keepalive and TCP timeouts: `socket.rs`, `flow/liveness.rs`, `config/user_timeout.rs`
+//! * Those of life support: `socket/peer_watch.rs`
 //!
 //! Tunnels and flows:
 //!

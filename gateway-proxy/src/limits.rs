@@ -386,6 +386,13 @@ pub const KEEPALIVE_PROBES_MAX: u64 = 120;
 /// probe with a reset.
 pub const LOCAL_USER_TIMEOUT: Duration = Duration::from_secs(7_200);
 
+/// The same for the flows of declared life support, also with bytes under way; and the least time
+/// for their tunnels. A central station must notice the loss of a ventilator within 75 s.
+pub const LIFE_SUPPORT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long a peer of life support that is overdue has to answer what may just have been sent.
+pub const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// How long an edge may send nothing before the core takes its tunnel for dead: as long as the
 /// kernel retransmits unacknowledged data. Where an acknowledgement is due, it holds only for flows
 /// that buffer what they send.
@@ -562,6 +569,13 @@ const _: () = assert!(RESUME_HOLD.as_secs() < RESUME_TIMEOUT.as_secs());
 const _: () =
     assert!(RESUME_READ_MAX.as_secs() + 2 * RESUME_TRY_TIMEOUT.as_secs() < RESUME_HOLD.as_secs());
 const _: () = assert!(RESUME_TIMEOUT.as_secs() < TUNNEL_USER_TIMEOUT.as_secs());
+const _: () = assert!(
+    LIFE_SUPPORT_TIMEOUT.as_secs()
+        + LAST_ANSWER_TIMEOUT.as_secs()
+        + CORE_STALL_MAX.as_secs()
+        + LINGER_STALL_MAX.as_secs()
+        < 75
+);
 const _: () = assert!(RESUME_TRY_TIMEOUT.as_secs() < RESUME_TIMEOUT_WITH_ALTERNATIVE.as_secs());
 const _: () = assert!((REPLAY_KIB_MAX as usize) * 1024 < MEMORY_MIN_BYTES);
 const _: () = assert!(MEMORY_MIN_BYTES <= MEMORY_DEFAULT_BYTES);

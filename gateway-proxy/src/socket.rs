@@ -397,6 +397,7 @@ pub mod filter;
 mod inherited;
 pub mod listener;
 mod local;
+pub(crate) mod peer_watch;
 pub mod proxy_protocol;
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,12 @@
 //! What is known of one device: the order for it, how long that may be acted on, and its live
 //! flows. Owned by [`super::DeviceTable`].
 
+mod criticality;
 mod local;
 
 use std::collections::HashMap;
 use std::future::poll_fn;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -60,6 +61,8 @@ pub struct DeviceAccess {
     local: Arc<LocalRestrictions>,
     /// In nanoseconds; outside the lock, since it is read before every write.
     allowance_ns: AtomicU64,
+    /// Outside the lock, since flows read it in each turn.
+    is_life_support: AtomicBool,
     /// Locked when a flow opens or ends and when an order comes, never for a flow's bytes.
     state: Mutex<State>,
     /// Notified when a flow that was to stop has stopped.
@@ -122,6 +125,7 @@ impl DeviceAccess {
             former,
             local,
             allowance_ns: AtomicU64::new(0),
+            is_life_support: AtomicBool::new(false),
             state: Mutex::default(),
             stopped,
             memory: Arc::default(),
@@ -302,6 +306,7 @@ impl DeviceAccess {
         let allowance = nanoseconds(containment.allowance);
         self.allowance_ns.store(allowance, Ordering::Relaxed);
         let cut = self.cut(&containment, state.flows.values());
+        self.set_criticality(containment.criticality, state.flows.values());
 
         // Epoch 0 means that the device never had an order, which alone is not worth a log line.
         let order_id = |it: &ContainmentState| (it.generation, it.epoch);

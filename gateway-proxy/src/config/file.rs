@@ -253,7 +253,7 @@ pub struct Route {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_mode: Option<String>,
     /// How long the device may leave TCP unanswered before its connection counts as dead, 10 to
-    /// 604800; default 7200.
+    /// 604800; default 7200, and 60 for a device that is declared life support.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout_seconds: Option<u64>,
     /// `udp`: older datagrams are not sent to the device. 0 for no limit, or 100 or more;

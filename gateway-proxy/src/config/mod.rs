@@ -105,7 +105,7 @@ pub struct ReverseRoute {
     /// What edge and core call the device's server.
     pub service: ServiceName,
     /// How long the device may be silent before the connection counts as dead.
-    pub user_timeout: Duration,
+    pub user_timeout: Option<Duration>,
     /// Older datagrams are not sent to the device; 0 for no limit.
     pub max_delay_ms: u32,
 }
@@ -124,7 +124,7 @@ pub struct ReverseListener {
     /// How much either side of a flow keeps of what it sends, until that is delivered.
     pub replay_kib: u16,
     /// How long the server may be silent before the connection counts as dead.
-    pub user_timeout: Duration,
+    pub user_timeout: Option<Duration>,
     /// Older datagrams are not sent to the server; 0 for no limit.
     pub max_delay_ms: u32,
 }
@@ -162,7 +162,7 @@ pub struct Route {
     /// Of a route of the cluster: differs after each change.
     pub version: Option<u64>,
     /// How long the device may be silent before the connection counts as dead.
-    pub user_timeout: Duration,
+    pub user_timeout: Option<Duration>,
     /// Older datagrams are not sent to the device; 0 for no limit.
     pub max_delay_ms: u32,
     /// Ports of the device that have a UDP session although it sends nothing from them.
@@ -215,7 +215,7 @@ pub struct Service {
     /// How the server is verified, where it speaks TLS.
     pub tls: Option<ServerTls>,
     /// How long the server may be silent before the connection counts as dead.
-    pub user_timeout: Duration,
+    pub user_timeout: Option<Duration>,
     /// Older datagrams are not sent to the server; 0 for no limit.
     pub max_delay_ms: u32,
 }

@@ -5,18 +5,22 @@ use std::time::Duration;
 use routes::check::{USER_TIMEOUT_SECONDS_MAX, USER_TIMEOUT_SECONDS_MIN, is_user_timeout};
 
 use super::{ConfigError, meaningless};
-use crate::limits::LOCAL_USER_TIMEOUT;
+use crate::limits::{LIFE_SUPPORT_TIMEOUT, LOCAL_USER_TIMEOUT};
 
-/// What is written, or the usual time.
-pub(super) fn checked(field: String, written: Option<u64>) -> Result<Duration, ConfigError> {
+/// What is written. Without that, the time depends on the device's criticality.
+pub(super) fn checked(
+    field: String,
+    written: Option<u64>,
+) -> Result<Option<Duration>, ConfigError> {
     match written {
-        None => Ok(LOCAL_USER_TIMEOUT),
-        Some(seconds) if is_user_timeout(seconds) => Ok(Duration::from_secs(seconds)),
+        None => Ok(None),
+        Some(seconds) if is_user_timeout(seconds) => Ok(Some(Duration::from_secs(seconds))),
         Some(seconds) => {
             let message = format!(
                 "cannot be {seconds}; write {USER_TIMEOUT_SECONDS_MIN} to \
-                 {USER_TIMEOUT_SECONDS_MAX}, or leave it out for {}",
-                LOCAL_USER_TIMEOUT.as_secs()
+                 {USER_TIMEOUT_SECONDS_MAX}, or leave it out for {}, and {} for life support",
+                LOCAL_USER_TIMEOUT.as_secs(),
+                LIFE_SUPPORT_TIMEOUT.as_secs()
             );
             meaningless(field, message)
         }
@@ -29,9 +33,9 @@ mod tests {
 
     #[test]
     fn a_time_that_no_connection_could_keep_is_refused() {
-        let checked = |written| checked("it".into(), written).ok().map(|it| it.as_secs());
-        assert_eq!(checked(None), Some(7_200));
-        assert_eq!(checked(Some(10)), Some(10));
+        let checked = |written| checked("it".into(), written).ok();
+        assert_eq!(checked(None), Some(None));
+        assert_eq!(checked(Some(10)), Some(Some(Duration::from_secs(10))));
         assert_eq!(checked(Some(9)), None);
         assert_eq!(checked(Some(604_801)), None);
     }

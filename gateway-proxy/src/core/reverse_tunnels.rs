@@ -312,7 +312,6 @@ impl TunnelQueue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::LOCAL_USER_TIMEOUT;
 
     const KEY: EdgeKey = EdgeKey {
         spki_sha256: [1; 32],
@@ -331,7 +330,7 @@ mod tests {
             from: Default::default(),
             service: "back".parse().unwrap(),
             replay_kib: 0,
-            user_timeout: LOCAL_USER_TIMEOUT,
+            user_timeout: None,
             max_delay_ms: 0,
         };
         ReverseTunnels::new(&[Arc::new(listener)])
@@ -414,7 +413,7 @@ mod tests {
             from: Default::default(),
             service: service.clone(),
             replay_kib: 0,
-            user_timeout: LOCAL_USER_TIMEOUT,
+            user_timeout: None,
             max_delay_ms: 0,
         };
         offers.replace(&[Arc::new(listener.clone())]);

@@ -23,9 +23,10 @@ use crate::flow::access_log::PlaintextGauge;
 use crate::flow::registry::FlowRecord;
 use crate::flow::serve::{ConnectFailure, ConnectTarget, connect};
 use crate::flow::{FlowEnd, FlowResult, loops};
-use crate::limits::{LOCAL_USER_TIMEOUT, POLL_STEPS_MAX, UPSTREAM_CONNECT_TIMEOUT};
+use crate::limits::{POLL_STEPS_MAX, UPSTREAM_CONNECT_TIMEOUT};
 use crate::memory::MemoryReservation;
 use crate::socket::linger::{StallLimit, acknowledged, stalled};
+use crate::socket::peer_watch::{Lost, Onward, PeerWatch};
 use crate::socket::{self, LocalConnection, LocalOptions, LocalStream, ReadMode};
 use crate::tunnel::frame::FlowNumber;
 use net::address::HostPort;
@@ -106,7 +107,7 @@ pub(super) async fn run(
     (record, taps): (&FlowRecord, FlowTaps),
     guard: &FlowGuard,
 ) -> Result<FlowResult, ConnectFailure> {
-    let options = LocalOptions::new(record.info().protocol, LOCAL_USER_TIMEOUT);
+    let options = LocalOptions::new(record.info().protocol, None);
     let loop_check = loops::check(&record.info().device, &record.info().service, Some(source));
     let target = ConnectTarget::to(server, options, UPSTREAM_CONNECT_TIMEOUT, loop_check);
     let connected = tokio::select! {
@@ -175,6 +176,7 @@ async fn pump(
     // Resets must be seen also while a lane does not read, because its other side is stalled.
     let mut device_fails = pin!(socket::failed(&device_tcp));
     let mut server_fails = pin!(socket::failed(&server_tcp));
+    let mut peers = PeerWatch::new(device.options(), Onward::PlainText);
     let forwarding = poll_fn(|context| {
         let [to_service, to_device] = &mut *directions;
         let sent = match to_service.poll(&mut device, &mut server, guard, context) {
@@ -207,10 +209,24 @@ async fn pump(
             .poll(context)
             .map(|error| server_lost(&error))
     });
-    tokio::select! {
+    let lost =
+        poll_fn(|context| peers.poll(context, guard.is_life_support(), &device_tcp, &server_tcp));
+
+    let ending = tokio::select! {
         biased;
         denied = guard.stopped() => FlowEnd::Revoked(denied),
         ending = forwarding => ending,
+        lost = lost => timed_out(lost),
+    };
+    peers.stop(&device_tcp, &server_tcp);
+    ending
+}
+
+fn timed_out(lost: Lost) -> FlowEnd {
+    let error = io::ErrorKind::TimedOut.into();
+    match lost {
+        Lost::Local => FlowEnd::LocalLost(error),
+        Lost::Onward => server_lost(&error),
     }
 }
 

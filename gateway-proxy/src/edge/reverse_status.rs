@@ -188,7 +188,6 @@ impl ReverseRouteProblem {
 mod tests {
     use super::*;
     use crate::config::Core;
-    use crate::limits::LOCAL_USER_TIMEOUT;
 
     #[test]
     fn a_problem_is_logged_once_and_retried_at_growing_intervals() {
@@ -222,7 +221,7 @@ mod tests {
                 address: "127.0.0.1:2".parse().unwrap(),
             },
             service: "back".parse().unwrap(),
-            user_timeout: LOCAL_USER_TIMEOUT,
+            user_timeout: None,
             max_delay_ms: 0,
         };
         let refused = TunnelError::Aborted("SERVICE_UNKNOWN".into());

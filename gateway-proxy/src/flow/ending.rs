@@ -8,6 +8,7 @@ use crate::admission::DenyReason;
 use crate::admission::refusal::RejectReason;
 use crate::socket::LocalConnection;
 use crate::socket::linger::StallLimit;
+use crate::socket::peer_watch::Onward;
 use crate::tunnel::frame::FlowNumber;
 use crate::tunnel::{ResumeError, Tunnel, TunnelError};
 
@@ -152,6 +153,14 @@ fn is_truncated(error: &io::Error) -> bool {
 pub(super) const TRUNCATED: &str = "TRUNCATED";
 
 impl LocalSide {
+    /// Where the tunnel of the gateway with this local connection leads.
+    pub(super) fn onward(self) -> Onward {
+        match self {
+            Self::Device => Onward::TunnelToCore,
+            Self::Upstream => Onward::TunnelToEdge,
+        }
+    }
+
     fn as_str(self) -> &'static str {
         match self {
             Self::Device => "DEVICE_RESET",

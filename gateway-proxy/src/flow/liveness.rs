@@ -9,10 +9,11 @@ use sys::tcp::Progress;
 use super::rare_events::Timer;
 use super::{Flow, FlowEnd};
 use crate::limits::{FLOW_PING_INTERVAL, LIVENESS_CHECK_INTERVAL};
+use crate::socket::peer_watch::Lost;
 use crate::socket::{self, DeliveryState};
 use crate::telemetry;
-use crate::tunnel::TunnelError;
 use crate::tunnel::frame::{ControlFrame, FlowNumber};
+use crate::tunnel::{ResumeError, TunnelError};
 
 /// Checks whether a core that has sent nothing for a while is still reachable. Only where both
 /// sides buffer what they send: such a core always reads, and answers, and nothing is lost with a
@@ -106,9 +107,18 @@ impl Flow<'_> {
         self.liveness_timer.get_or_insert_with(timer);
     }
 
-    /// Finds a peer that died with bytes on their way to it. An idle flow has no timer: there
-    /// keepalive does the same.
+    /// Finds a peer that died with bytes on their way to it. An idle flow has no timer, unless it
+    /// is one of life support: there keepalive does the same.
     pub(super) fn poll_liveness(&mut self, context: &mut Context<'_>) -> Poll<FlowEnd> {
+        let is_life_support = self.guard.is_life_support();
+        let local = self.local.tcp();
+        let polled = self
+            .peers
+            .poll(context, is_life_support, local, self.tunnel.tcp());
+        if let Poll::Ready(lost) = polled {
+            return Poll::Ready(ending_of(lost));
+        }
+
         let moved = self.outbound.sent() + self.inbound.delivered();
         if self.liveness_timer.is_none() && moved != self.watched {
             self.liveness_timer = Some(Timer::after(LIVENESS_CHECK_INTERVAL));
@@ -135,6 +145,18 @@ impl Flow<'_> {
             }
         }
         Poll::Pending
+    }
+}
+
+/// How a flow of life support ends when a peer is lost. The time to resume it is over, too.
+pub(super) fn ending_of(lost: Lost) -> FlowEnd {
+    match lost {
+        Lost::Local => FlowEnd::LocalLost(io::ErrorKind::TimedOut.into()),
+        Lost::Onward => {
+            let why = ResumeError::TooLate;
+            let source = Box::new(TunnelError::Silent);
+            FlowEnd::TunnelLost(TunnelError::NotResumed { why, source })
+        }
     }
 }
 

@@ -61,6 +61,7 @@ use crate::limits::{
 };
 use crate::memory::MemoryReservation;
 use crate::socket::linger::StallLimit;
+use crate::socket::peer_watch::PeerWatch;
 use crate::socket::{self, LocalConnection, LocalStream, ReadMode};
 use crate::telemetry;
 use crate::threads::ThreadKind;
@@ -125,6 +126,8 @@ struct Flow<'a> {
     liveness_timer: Option<Timer>,
     /// Bytes moved when that was last decided.
     watched: u64,
+    /// Finds lost peers sooner, while the device is life support.
+    peers: PeerWatch,
     /// Something was not read for lack of memory.
     is_short: bool,
     /// Until memory is requested again.
@@ -209,8 +212,10 @@ impl<'a> Flow<'a> {
         let replay_bytes = usize::from(parts.replay_kib) * 1024;
         let [sending, waiting] = [(); 2].map(|()| MemoryReservation::of(parts.guard.memory()));
         parts.tunnel.begin_flow(parts.number);
+        let local = parts.local.stream();
         let flow = Self {
-            local: parts.local.stream(),
+            peers: PeerWatch::new(local.options(), side.onward()),
+            local,
             tunnel: parts.tunnel,
             number: parts.number,
             guard: parts.guard,
@@ -505,6 +510,7 @@ impl Flow<'_> {
             self.outbound.aborted();
             self.inbound.aborted();
         }
+        self.peers.stop(self.local.tcp(), self.tunnel.tcp());
         self.tunnel.inbox.end();
         self.tunnel.finish_flow();
         FlowResult {

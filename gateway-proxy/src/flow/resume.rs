@@ -15,16 +15,18 @@
 use std::future::poll_fn;
 use std::ops::RangeInclusive;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use metrics::counter;
 use tokio::time::sleep;
 
 use super::linger::Delivery;
-use super::liveness::Heartbeat;
+use super::liveness::{Heartbeat, ending_of};
 use super::{Flow, FlowEnd};
 use crate::limits::RESUME_READ_MAX;
 use crate::socket::linger::StallLimit;
+use crate::socket::peer_watch::Lost;
 use crate::tunnel::BYTES_LOST;
 use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
 use crate::tunnel::{ResumeError, Tunnel, TunnelError};
@@ -83,17 +85,9 @@ impl Flow<'_> {
             }
             self.tunnel.abandon();
         }
-        let delivered = self.inbound.delivered();
-        let resumable = self.outbound.replay.resumable();
-        let joined = tokio::select! {
-            biased;
-            denied = self.guard.stopped() => return Err(FlowEnd::Revoked(denied)),
-            joined = next_tunnel.next(delivered, resumable) => joined,
-            error = self.local.reset_by_peer() => return Err(FlowEnd::LocalLost(error)),
-            () = self.tunnel.readable(), if is_silent => {
-                self.stay(None);
-                return Ok(());
-            }
+        let Some(joined) = self.wait_for_tunnel(next_tunnel, is_silent).await? else {
+            self.stay(None);
+            return Ok(());
         };
         let joined = joined.and_then(|joined| self.join(joined));
         if is_silent
@@ -111,6 +105,41 @@ impl Flow<'_> {
                 why,
                 source: Box::new(lost),
             })),
+        }
+    }
+
+    /// Waits for the next tunnel, or for why there is none. `None` if the present one, which
+    /// `is_silent`, works again.
+    ///
+    /// # Errors
+    /// The flow has ended meanwhile.
+    async fn wait_for_tunnel(
+        &mut self,
+        next_tunnel: &mut dyn TunnelSource,
+        is_silent: bool,
+    ) -> Result<Option<Result<ResumedTunnel, ResumeError>>, FlowEnd> {
+        let delivered = self.inbound.delivered();
+        let resumable = self.outbound.replay.resumable();
+
+        // The time of life support counts from the last answer on the lost tunnel.
+        let guard = self.guard;
+        let local = Arc::clone(self.local.tcp());
+        let tunnel = Arc::clone(self.tunnel.tcp());
+        let peers = &mut self.peers;
+        let lost = poll_fn(|context| peers.poll(context, guard.is_life_support(), &local, &tunnel));
+
+        tokio::select! {
+            biased;
+            denied = guard.stopped() => Err(FlowEnd::Revoked(denied)),
+            joined = next_tunnel.next(delivered, resumable) => Ok(Some(joined)),
+            error = self.local.reset_by_peer() => Err(FlowEnd::LocalLost(error)),
+            () = self.tunnel.readable(), if is_silent => Ok(None),
+            lost = lost => {
+                if lost == Lost::Onward {
+                    flow_resumed(Err(ResumeError::TooLate));
+                }
+                Err(ending_of(lost))
+            }
         }
     }
 
@@ -198,6 +227,7 @@ impl Flow<'_> {
         self.tunnel.abandon();
         *self.tunnel = *tunnel;
         self.tunnel.begin_flow(number);
+        self.peers.replace_onward(self.tunnel.tcp());
         (self.number, self.moved, self.unanswered) = (number, true, None);
         self.outbound.accepted();
         self.inbound.joined();

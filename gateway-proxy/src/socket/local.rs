@@ -47,8 +47,8 @@ enum Transport {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalOptions {
-    /// How long its peer may send nothing before it is considered dead.
-    pub user_timeout: Duration,
+    /// How long its peer may send nothing before it is considered dead, where that is set.
+    pub user_timeout: Option<Duration>,
     /// Whether TCP's urgent data is passed on as such. It is a byte like any other where the
     /// protocol has no use for it.
     pub marks_urgent: bool,
@@ -64,17 +64,22 @@ impl Transport {
 }
 
 impl LocalOptions {
-    pub fn new(protocol: Protocol, user_timeout: Duration) -> Self {
+    pub fn new(protocol: Protocol, user_timeout: Option<Duration>) -> Self {
         Self {
             user_timeout,
             marks_urgent: protocol == Protocol::Tcp,
         }
     }
+
+    /// The time that is set, or else that of all devices but life support.
+    pub(crate) fn usual_timeout(self) -> Duration {
+        self.user_timeout.unwrap_or(LOCAL_USER_TIMEOUT)
+    }
 }
 
 impl Default for LocalOptions {
     fn default() -> Self {
-        Self::new(Protocol::Tls, LOCAL_USER_TIMEOUT)
+        Self::new(Protocol::Tls, None)
     }
 }
 
@@ -99,10 +104,10 @@ impl LocalConnection {
 
     /// Holds it to its settings. What its listener gave it already is not set again.
     pub fn with(mut self, options: LocalOptions) -> Self {
-        if options.user_timeout != self.options.user_timeout
+        if options.usual_timeout() != self.options.usual_timeout()
             && let Some(tcp) = self.transport.tcp()
             && let Err(error) =
-                SockRef::from(tcp).set_tcp_keepalive(&keepalive(options.user_timeout))
+                SockRef::from(tcp).set_tcp_keepalive(&keepalive(options.usual_timeout()))
         {
             // It has failed by now, or keeps the usual ones.
             tracing::debug!(%error, "a connection's keepalive could not be set");
@@ -366,6 +371,10 @@ impl<'a> LocalStream<'a> {
         }
     }
 
+    pub(crate) fn options(&self) -> LocalOptions {
+        self.options
+    }
+
     /// Whether what was read last is one byte that its peer has marked as urgent.
     pub fn is_urgent(&self) -> bool {
         self.is_urgent
@@ -406,7 +415,7 @@ impl<'a> LocalStream<'a> {
         if self.is_over() {
             Ok(DeliveryState::Taken)
         } else {
-            super::sent(self.tcp, self.options.user_timeout)
+            super::sent(self.tcp, self.options.usual_timeout())
         }
     }
 

@@ -44,7 +44,7 @@ async fn the_keepalive_time_follows_the_route() {
     let mut local = Some(local);
     for seconds in [10, 60, 90, 3_600, 604_800] {
         let user_timeout = Duration::from_secs(seconds);
-        let options = LocalOptions::new(protocols::protocol::Protocol::Hl7, user_timeout);
+        let options = LocalOptions::new(protocols::protocol::Protocol::Hl7, Some(user_timeout));
         let held = local.take().unwrap().with(options);
         let limit = keepalive_timeout(held.tcp());
         assert!(

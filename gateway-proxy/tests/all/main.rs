@@ -18,6 +18,7 @@ mod enforce;
 mod handed;
 mod hold;
 mod leases;
+mod life_support;
 mod local_tls;
 mod loops;
 mod memory;

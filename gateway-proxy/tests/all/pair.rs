@@ -19,7 +19,7 @@ use gateway_proxy::drain::Drain;
 use gateway_proxy::edge::{
     self, CoreConnector, CoreHealth, Credentials, EdgeContext, ReverseContext, RouteContext,
 };
-use gateway_proxy::limits::{HOLD_CHECK_TIMEOUT, LOCAL_USER_TIMEOUT};
+use gateway_proxy::limits::HOLD_CHECK_TIMEOUT;
 use gateway_proxy::socket;
 use gateway_proxy::socket::listener::Listener;
 use gateway_proxy::socket::tls::device::DeviceTlsAcceptor;
@@ -118,6 +118,8 @@ pub(crate) struct Setup {
     pub(crate) old: [bool; 2],
     /// Of both halves.
     pub(crate) timeouts: Timeouts,
+    /// Of all routes and services.
+    pub(crate) user_timeout: Option<Duration>,
 }
 
 impl Default for Setup {
@@ -147,6 +149,7 @@ impl Default for Setup {
             capture: Arc::new(NullTap),
             old: [false; 2],
             timeouts: Timeouts::default(),
+            user_timeout: None,
         }
     }
 }
@@ -448,7 +451,7 @@ fn start_core(
         send_proxy: setup.send_proxy,
         preserve_source: false,
         tls: setup.server_tls.clone(),
-        user_timeout: LOCAL_USER_TIMEOUT,
+        user_timeout: setup.user_timeout,
         max_delay_ms: 0,
     };
     let reverse = Arc::new(ReverseListener {
@@ -458,7 +461,7 @@ fn start_core(
         from: networks(setup.from),
         service: "back".parse().unwrap(),
         replay_kib: setup.replay_kib,
-        user_timeout: LOCAL_USER_TIMEOUT,
+        user_timeout: setup.user_timeout,
         max_delay_ms: 0,
     });
     let config = CoreConfig {
@@ -537,7 +540,7 @@ fn start_edge(
         replay_kib: setup.replay_kib,
         rules: setup.allow.map(|allow| rules(allow, setup.protocol)),
         audit: setup.audit,
-        user_timeout: LOCAL_USER_TIMEOUT,
+        user_timeout: setup.user_timeout,
         max_delay_ms: 0,
     };
     let listener = socket::listen_local(route.listen).unwrap();
@@ -552,7 +555,7 @@ fn start_edge(
         target: target.to_string().parse().unwrap(),
         core,
         service: "back".parse().unwrap(),
-        user_timeout: LOCAL_USER_TIMEOUT,
+        user_timeout: setup.user_timeout,
         max_delay_ms: 0,
     });
     let reverse = reverse.map(|reverse| ReverseContext::new(reverse, Arc::clone(&reach)));

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{
-    AdoptOrders, AnchorArchive, Login, RecordLocalOrders, RecordRun, RecordStoredCertificate, ReportArchive,
+    AdoptOrders, AnchorArchive, Login, RecordLocalOrders, RecordRun, RecordStoredCertificate,
+    ReportArchive,
 };
 use crate::state::{
     Addresses, GatewayRole, NodeId, OperatorRoles, RouteProgressRecord, RouteReportRecord, SpkiHash,

@@ -20,6 +20,13 @@ pub struct Progress {
     pub acknowledged: u64,
     /// The peer has ended its direction, or reset the connection.
     pub peer_ended: bool,
+    /// Since the peer's last acknowledgement or data. The kernel notes no acknowledgement while it
+    /// only receives.
+    pub inactive_for: Duration,
+    /// The peer's window is closed, and it has answered the last probe.
+    pub is_stalled: bool,
+    /// Both directions have ended, or the connection has failed: nothing is probed any more.
+    pub is_closed: bool,
 }
 
 /// Reads it from the kernel.
@@ -47,7 +54,17 @@ pub fn progress(socket: impl AsFd) -> io::Result<Progress> {
     #[expect(unsafe_code, reason = "no safe crate reads TCP_INFO")]
     // SAFETY: all fields are plain numbers, and what the kernel did not write is zero.
     let info = unsafe { info.assume_init() };
+
+    // These two count the milliseconds since then.
+    let has_sent_since = info.tcpi_last_data_sent <= info.tcpi_last_ack_recv;
+    let awaits_answer = info.tcpi_probes > 0 || (info.tcpi_unacked > 0 && has_sent_since);
+    let inactive_ms = info.tcpi_last_ack_recv.min(info.tcpi_last_data_recv);
+    let is_closed = info.tcpi_state == TCP_CLOSE;
+
     Ok(Progress {
+        inactive_for: Duration::from_millis(inactive_ms.into()),
+        is_stalled: info.tcpi_snd_wnd == 0 && !awaits_answer && !is_closed,
+        is_closed,
         in_flight: info.tcpi_unacked > 0,
         waiting: info.tcpi_notsent_bytes > 0,
         silent_for: Duration::from_millis(info.tcpi_last_ack_recv.into()),
@@ -76,15 +93,35 @@ pub fn is_at_mark(socket: impl AsFd) -> bool {
 /// # Errors
 /// It is no socket of IP.
 pub fn find_port_late(socket: impl AsFd) -> io::Result<()> {
-    let on: libc::c_int = 1;
-    #[expect(unsafe_code, reason = "no safe crate sets IP_BIND_ADDRESS_NO_PORT")]
+    set_option(socket, libc::IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT, 1)
+}
+
+/// Limits the pause between retransmissions, and between the probes of a closed window, to this
+/// time: at least a second, and at most [`RETRY_PAUSE_MAX`]. The kernel gives up after about eleven
+/// such pauses without an answer.
+///
+/// # Errors
+/// The kernel is older than Linux 6.15, or it is no TCP socket.
+pub fn limit_retry_pause(socket: impl AsFd, pause: Duration) -> io::Result<()> {
+    let pause = pause.clamp(Duration::from_secs(1), RETRY_PAUSE_MAX);
+    let pause_ms = pause.as_millis() as libc::c_int;
+    set_option(socket, libc::IPPROTO_TCP, TCP_RTO_MAX_MS, pause_ms)
+}
+
+fn set_option(
+    socket: impl AsFd,
+    level: libc::c_int,
+    name: libc::c_int,
+    value: libc::c_int,
+) -> io::Result<()> {
+    #[expect(unsafe_code, reason = "no safe crate sets these options")]
     // SAFETY: the descriptor is borrowed for the call; the kernel reads one int.
     let result = unsafe {
         libc::setsockopt(
             socket.as_fd().as_raw_fd(),
-            libc::IPPROTO_IP,
-            libc::IP_BIND_ADDRESS_NO_PORT,
-            (&raw const on).cast(),
+            level,
+            name,
+            (&raw const value).cast(),
             size_of::<libc::c_int>() as libc::socklen_t,
         )
     };
@@ -94,6 +131,12 @@ pub fn find_port_late(socket: impl AsFd) -> io::Result<()> {
     }
 }
 
+/// The kernel's own limit.
+pub const RETRY_PAUSE_MAX: Duration = Duration::from_secs(120);
+
+/// `tcp.h` of the kernel.
+const TCP_RTO_MAX_MS: libc::c_int = 44;
+
 /// `sockios.h` of the kernel, the same on every architecture that Ward runs on.
 const SIOCATMARK: libc::Ioctl = 0x8905;
 
@@ -101,6 +144,8 @@ const SIOCATMARK: libc::Ioctl = 0x8905;
 const TCP_ESTABLISHED: u8 = 1;
 const TCP_FIN_WAIT1: u8 = 4;
 const TCP_FIN_WAIT2: u8 = 5;
+
+const TCP_CLOSE: u8 = 7;
 
 #[cfg(test)]
 mod tests {

@@ -181,14 +181,20 @@ fn isolate_in_a_draining_process(site: &Site) {
     let mistyped = site.output("edge", "isolate mon-l");
     assert!(String::from_utf8_lossy(&mistyped.stderr).contains("did you mean mon-1?"));
     assert_eq!(refused(&mistyped), "INVALID_ARGUMENT");
-    assert_eq!(refused(&site.output("edge", "release mon-1")), "INVALID_ARGUMENT");
+    assert_eq!(
+        refused(&site.output("edge", "release mon-1")),
+        "INVALID_ARGUMENT"
+    );
 
     let answer = site.run("edge", "isolate mon-1");
     assert!(answer.starts_with("mon-1 is isolated at edge; this is in force"));
     assert_is_reset(&monitor);
     assert_refused(site.monitor);
     pass(&mut pump, b"unaffected");
-    assert!(site.run("edge", "status").contains("device mon-1 is isolated"));
+    assert!(
+        site.run("edge", "status")
+            .contains("device mon-1 is isolated")
+    );
 
     // The next process can start only when this one has released the folder and the ports.
     let successor = edge.successor.unwrap();
@@ -200,15 +206,24 @@ fn isolate_in_a_draining_process(site: &Site) {
 
 fn refuse_the_edge_for_a_while(site: &Site) {
     let mut pump = connect(site.pump);
-    assert_eq!(refused(&site.output("edge", "refuse edge")), "INVALID_ARGUMENT");
-    assert_eq!(refused(&site.output("core", "refuse egde")), "INVALID_ARGUMENT");
+    assert_eq!(
+        refused(&site.output("edge", "refuse edge")),
+        "INVALID_ARGUMENT"
+    );
+    assert_eq!(
+        refused(&site.output("core", "refuse egde")),
+        "INVALID_ARGUMENT"
+    );
 
     let answer = wait_for("the core to have saved its edges", || {
         let output = site.output("core", "refuse edge");
         output.status.success().then_some(output.stdout)
     });
     assert!(String::from_utf8_lossy(&answer).contains("pump-1"));
-    assert_eq!(pump.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
+    assert_eq!(
+        pump.read(&mut [0]).unwrap_err().kind(),
+        ErrorKind::ConnectionReset
+    );
     assert_refused(site.pump);
 
     site.run("core", "accept edge");
@@ -248,6 +263,9 @@ fn a_damaged_file_ends_no_order_and_is_shown() {
     });
 
     assert_refused(site.monitor);
-    assert_eq!(refused(&site.output("edge", "isolate pump-1")), "INVALID_ARGUMENT");
+    assert_eq!(
+        refused(&site.output("edge", "isolate pump-1")),
+        "INVALID_ARGUMENT"
+    );
     drop(connect(site.pump));
 }

@@ -12,7 +12,7 @@ use crate::admission::DeviceTable;
 use crate::config::Core;
 use crate::drain::Drain;
 use crate::edge::{CoreHealth, Credentials};
-use crate::limits::{LOCAL_USER_TIMEOUT, PING_TIMEOUT};
+use crate::limits::PING_TIMEOUT;
 use crate::timeouts::Timeouts;
 use crate::tunnel::handshake;
 
@@ -36,7 +36,7 @@ async fn on_offer(drain: Drain) -> (OfferedTunnel, Box<Tunnel>, Box<Tunnel>) {
             address: listener.local_addr().unwrap().to_string().parse().unwrap(),
         },
         service: "back".parse().unwrap(),
-        user_timeout: LOCAL_USER_TIMEOUT,
+        user_timeout: None,
         max_delay_ms: 0,
     };
     let credentials = Credentials::default();

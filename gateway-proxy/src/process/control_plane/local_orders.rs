@@ -171,7 +171,11 @@ impl LocalOrderFollower {
             tracing::warn!(order = order.effect(), "local order ended");
         }
         for order in now.iter().filter(|order| !before.contains(order)) {
-            tracing::warn!(order = order.effect(), by = order.began.by, "local order in force");
+            tracing::warn!(
+                order = order.effect(),
+                by = order.began.by,
+                "local order in force"
+            );
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use common::case_id::case_label;
-use inventory::containment::{BYPASS_REMEDY, bypass_notes};
 use common::local_order::LocalOrderKind;
+use inventory::containment::{BYPASS_REMEDY, bypass_notes};
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Containment, ContainmentReport, Device};
 use segments::care::{self, OrderGuard};
@@ -21,8 +21,8 @@ use crate::containment::firewalls::Firewalls;
 use crate::containment::order::Level;
 use crate::containment::route_checks::{self, note_bypasses};
 use crate::error::{Failure, Reason};
-use crate::notices::print_warnings;
 use crate::local_order_text;
+use crate::notices::print_warnings;
 use crate::output::print_note;
 
 /// Contains devices, and waits as long as was asked.

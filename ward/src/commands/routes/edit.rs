@@ -93,7 +93,7 @@ struct RouteOptions {
     replay_kib: Option<u16>,
     /// How long the device may be silent before its connection is reset [default: 7200].
     ///
-    /// 10 to 604800.
+    /// 10 to 604800. For a device that is declared life support, the default is 60.
     #[arg(long, value_name = "SECONDS")]
     tcp_user_timeout_seconds: Option<u64>,
 }

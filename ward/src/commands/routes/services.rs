@@ -73,7 +73,7 @@ struct ServiceOptions {
     profile: Option<String>,
     /// How long the server may be silent before its connection is reset [default: 7200].
     ///
-    /// 10 to 604800.
+    /// 10 to 604800. For devices that are declared life support, the default is 60.
     #[arg(long, value_name = "SECONDS")]
     tcp_user_timeout_seconds: Option<u64>,
 }

@@ -157,7 +157,11 @@ fn check_process(socket: &Path, change: &Change<'_>, is_draining: bool) -> Resul
         let mut orders = applied.in_force.iter();
         orders.any(|order| order.applies_to(change.kind, target))
     };
-    if !change.targets.iter().all(|it| has_order(it) == change.begins) {
+    if !change
+        .targets
+        .iter()
+        .all(|it| has_order(it) == change.begins)
+    {
         let sentence = "another command has undone it; see `ward gateway status`";
         return Err(Obstacle::Lasting(sentence.to_owned()));
     }
