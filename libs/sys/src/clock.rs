@@ -17,6 +17,14 @@ pub fn wall_ms() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// Returns the wall clock as the kernel has it, to compare with the kernel's timestamps.
+///
+/// It differs from [`wall_ms`] if a library such as libfaketime gives the process another date.
+pub(crate) fn kernel_wall_ms() -> u64 {
+    let now = clock_gettime(ClockId::Realtime);
+    u64::try_from(now.tv_sec * 1000 + now.tv_nsec / 1_000_000).unwrap_or(0)
+}
+
 /// Returns how long the machine has been up, sleep included (`CLOCK_BOOTTIME`).
 #[must_use]
 pub fn boottime() -> Duration {

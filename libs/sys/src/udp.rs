@@ -84,7 +84,7 @@ pub fn receive(
         )
     };
     let count = usize::try_from(count).map_err(|_| io::Error::last_os_error())?;
-    let now_ms = crate::clock::wall_ms();
+    let now_ms = crate::clock::kernel_wall_ms();
     let received = headers[..count].iter().zip(&slots);
     for ((header, (_, name, control)), part) in received.zip(buffer.chunks_exact(SLOT_BYTES)) {
         let arrived_ms = control.wall_ms().unwrap_or(now_ms);
