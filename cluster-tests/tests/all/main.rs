@@ -12,6 +12,7 @@ mod hosts;
 mod inline;
 mod kms_outage;
 mod members;
+mod offline;
 mod recovery;
 mod released;
 mod reporting;

@@ -7,6 +7,7 @@ pub(crate) mod clock;
 pub(crate) mod disk;
 pub(crate) mod keys;
 mod links;
+pub(crate) mod machine;
 mod node_proxy;
 mod replace;
 mod settings;

@@ -3,6 +3,7 @@
 
 pub mod authority;
 pub mod dicom;
+pub mod dicom_echo;
 pub mod echo;
 pub mod hl7;
 pub(crate) mod provider;

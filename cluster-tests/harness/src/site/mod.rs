@@ -6,6 +6,7 @@
 //!
 //! [`Relay`]: crate::network::relay::Relay
 
+mod machines;
 pub(crate) mod settings;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use tokio::runtime::Handle;
 
 use crate::cluster::clients::metrics_page;
 use crate::cluster::clock::{CLOCKS_FOLLOW, Clock};
+use crate::cluster::machine::Machine;
 use crate::cluster::{Cluster, FaultSupport, Plan};
 use crate::network::relay::Relay;
 use crate::process::ports::free_address;
@@ -45,11 +47,14 @@ pub struct Site {
     root: PathBuf,
     /// The gateways' clock, where the site has clocks of its own, and how far it is ahead.
     clock: Option<(Clock, Duration)>,
+    /// Whether each gateway gets a machine of its own.
+    has_machines: bool,
 }
 
 /// A gateway, which can be killed and started again.
 struct Gateway {
     service: Service,
+    machine: Option<Machine>,
     running: Option<Running>,
     ops: SocketAddr,
 }
@@ -70,7 +75,7 @@ impl Site {
             slow_timers: true,
             ..FaultSupport::default()
         };
-        Self::start_with(runtime, ward, root, support).expect("relays need nothing")
+        Self::start_with(runtime, ward, root, NODES, support).expect("relays need nothing")
     }
 
     /// The same with the product's timers, for a scenario in which nodes fail or are overloaded.
@@ -79,7 +84,7 @@ impl Site {
     /// When it does not start.
     pub fn with_elections(runtime: &Handle, ward: &Path, root: &Path) -> Self {
         let support = FaultSupport::default();
-        Self::start_with(runtime, ward, root, support).expect("relays need nothing")
+        Self::start_with(runtime, ward, root, NODES, support).expect("relays need nothing")
     }
 
     /// As [`Self::start`], with its own wall clocks. `None` where there are none; the skip is
@@ -93,7 +98,7 @@ impl Site {
             slow_timers: true,
             ..FaultSupport::default()
         };
-        let mut site = Self::start_with(runtime, ward, root, support)?;
+        let mut site = Self::start_with(runtime, ward, root, NODES, support)?;
         let clock = Clock::new(root, "gateways").expect("the nodes have theirs");
         site.clock = Some((clock, Duration::ZERO));
         Some(site)
@@ -103,12 +108,13 @@ impl Site {
         runtime: &Handle,
         ward: &Path,
         root: &Path,
+        nodes: usize,
         support: FaultSupport,
     ) -> Option<Self> {
         let plan = Plan {
             ward: ward.to_owned(),
             root: root.to_owned(),
-            nodes: NODES,
+            nodes,
             fault_support: FaultSupport {
                 relays: true,
                 ..support
@@ -122,6 +128,7 @@ impl Site {
             gateway_program: None,
             start_timeout: wait::DEADLINE,
             clock: None,
+            has_machines: false,
         })
     }
 
@@ -136,17 +143,21 @@ impl Site {
         for node in self.cluster.numbers() {
             self.cluster.skew_clock(node, *ahead, true);
         }
+        for machine in self
+            .gateways
+            .values_mut()
+            .filter_map(|it| it.machine.as_mut())
+        {
+            machine.set_clock(*ahead, 0);
+            machine.add_uptime(time);
+        }
         // The clock of a process cannot be read from outside.
         std::thread::sleep(CLOCKS_FOLLOW);
     }
 
     /// The time by the clocks of its processes, in milliseconds since 1970-01-01 UTC.
     pub fn now_ms(&self) -> u64 {
-        let ahead = self
-            .clock
-            .as_ref()
-            .map_or(Duration::ZERO, |(_, ahead)| *ahead);
-        sys::clock::wall_ms() + ahead.as_secs() * 1000
+        sys::clock::wall_ms() + self.elapsed().as_secs() * 1000
     }
 
     /// The folder of the operator's identity.
@@ -365,6 +376,13 @@ impl Site {
         Some(figures.sum())
     }
 
+    /// Prints the last lines of each gateway's log, for a failure whose folder is removed.
+    pub fn print_ends_of_logs(&self) {
+        for gateway in self.gateways.values() {
+            gateway.service.print_end_of_log();
+        }
+    }
+
     /// Restores the connections to the KMS.
     pub fn reopen(&self) {
         for relay in &self.cluster.relays {
@@ -395,6 +413,7 @@ impl Site {
     }
 
     /// Enrols a gateway and starts it: with the settings that all of a site have, and the `rest`.
+    /// The name `ID@HOST` is a host that replaces the one of the gateway `ID`.
     ///
     /// # Panics
     /// When it does not start.
@@ -421,12 +440,13 @@ impl Site {
         files::create_private_folder(&home);
         let home = path_text(&home);
         let ops = free_address();
-        let settings = settings::gateway(&home, name, role, ops, rest);
+        let id = name.split_once('@').map_or(name, |(id, _)| id);
+        let settings = settings::gateway(&home, id, role, ops, rest);
         let config = format!("{home}/gateway.toml");
         fs::write(&config, settings).expect("a file");
         let tool = &self.cluster.tool;
         tool.enroll(
-            &["--role", role, "--id", name],
+            &["--role", role, "--id", id],
             &["--role", role, "--out", &home],
         );
         let service = Service {
@@ -445,21 +465,28 @@ impl Site {
             folder: self.root.clone(),
         };
 
-        let mut running = service.start();
-        running.wait_ready_at_most(self.start_timeout);
-
-        let gateway = Gateway {
+        let mut gateway = Gateway {
             service,
-            running: Some(running),
+            machine: self.has_machines.then(|| self.create_machine(name)),
+            running: None,
             ops,
         };
+        gateway.spawn().wait_ready_at_most(self.start_timeout);
         self.gateways.insert(name.to_owned(), gateway);
     }
 }
 
 impl Gateway {
     fn start(&mut self) {
-        self.running.insert(self.service.start()).wait_ready();
+        self.spawn().wait_ready();
+    }
+
+    fn spawn(&mut self) -> &mut Running {
+        let running = match &self.machine {
+            Some(machine) => machine.start(&self.service),
+            None => self.service.start(),
+        };
+        self.running.insert(running)
     }
 }
 
