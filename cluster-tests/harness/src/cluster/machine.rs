@@ -47,7 +47,7 @@ impl Machine {
 
         let (program, arguments) = self.boot_id.command(line[0].as_ref(), &line[1..]);
         let mut environment = service.environment.clone();
-        environment.extend(self.clock.environment());
+        environment.extend(self.clock_environment());
 
         let on_machine = Service {
             program,
@@ -56,6 +56,11 @@ impl Machine {
             ..service.clone()
         };
         on_machine.start()
+    }
+
+    /// Gives its wall clock to a process that needs no more of it.
+    pub(crate) fn clock_environment(&self) -> Vec<(String, String)> {
+        self.clock.environment()
     }
 
     pub(crate) fn reboot(&mut self) {

@@ -5,7 +5,7 @@ use cluster_harness::scenario::sequences::{self, Report, Step, Topic};
 use super::check;
 
 #[test]
-#[ignore = "ci: needs another program"]
+#[ignore = "ci: needs root"]
 fn ward_up_starts_without_its_first_operator() {
     if let Some(report) = replay(include_str!("../../../sequences/access/up.txt")) {
         assert_eq!(refused(&report), [""; 0]);
@@ -13,7 +13,7 @@ fn ward_up_starts_without_its_first_operator() {
 }
 
 #[test]
-#[ignore = "ci: needs another program"]
+#[ignore = "ci: needs root"]
 fn of_changes_in_the_staff_only_the_lockout_is_refused() {
     if let Some(report) = replay(include_str!("../../../sequences/access/staff.txt")) {
         let lockout = "identity revoke operator:bob";
@@ -24,7 +24,16 @@ fn of_changes_in_the_staff_only_the_lockout_is_refused() {
 }
 
 #[test]
-#[ignore = "ci: needs another program"]
+#[ignore = "ci: needs root"]
+fn a_device_is_served_while_the_kms_is_away_or_sealed() {
+    if let Some(report) = replay(include_str!("../../../sequences/access/offline.txt")) {
+        assert_eq!(refused(&report), [""; 0]);
+        assert_eq!(report.attempts.messages, report.records.len());
+    }
+}
+
+#[test]
+#[ignore = "ci: needs root"]
 fn a_fixed_seed_locks_nobody_out() {
     let Some(report) = check(Topic::Access, &format!("seed {SEED}"), |setup| {
         sequences::generate(setup, Topic::Access, SEED, 7, &|_| {})

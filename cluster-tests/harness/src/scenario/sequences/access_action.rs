@@ -25,6 +25,9 @@ impl AccessAction {
             Self::Event(Event::Day) => 10,
             Self::Event(Event::Restart | Event::HostOn | Event::ConsoleLogin) => 3,
             Self::Event(Event::Restore | Event::ReadOnly) => 2,
+            Self::Event(Event::NodeOff | Event::NodeOn | Event::DaysWithoutKms) => 3,
+            Self::Event(Event::Reboot | Event::RightClock) => 3,
+            Self::Event(Event::WrongClock) => 1,
             Self::Event(Event::Install | Event::HostOff | Event::Writable) => 1,
         }
     }
@@ -49,6 +52,7 @@ impl AccessAction {
         matches!(
             self,
             Self::Event(Event::Day | Event::Restart | Event::HostOn)
+                | Self::Event(Event::NodeOn | Event::RightClock | Event::DaysWithoutKms)
                 | Self::Command(
                     Command::TokenAdd
                         | Command::IdentityRevoke
@@ -197,4 +201,15 @@ pub enum Event {
     Writable,
     /// `ACCOUNT` logs in at a console on a server.
     ConsoleLogin,
+    /// The node loses its power.
+    NodeOff,
+    NodeOn,
+    /// `COUNT` days pass while the node is off or sealed.
+    DaysWithoutKms,
+    /// `GATEWAY`: its host loses its power, and boots.
+    Reboot,
+    /// `GATEWAY DAYS`: its clock is ahead by so many days, or behind.
+    WrongClock,
+    /// `GATEWAY`.
+    RightClock,
 }

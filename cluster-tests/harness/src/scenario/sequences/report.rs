@@ -230,7 +230,7 @@ pub(super) enum Symptom {
     MessageMissing,
     #[strum(serialize = "an archived message does not open")]
     MessageUnreadable,
-    #[strum(serialize = "a device is not served although node and gateways run")]
+    #[strum(serialize = "a device is not served although its gateways run")]
     DeviceNotServed,
     #[strum(serialize = "changes are in no backup although the share works")]
     BackupsStopped,
@@ -266,6 +266,12 @@ pub(super) enum Symptom {
     HealthyButLockedOut,
     #[strum(serialize = "certificates no longer lead to the hospital's root")]
     ChainLost,
+    #[strum(serialize = "a device is not served while its gateways do not reach the KMS")]
+    NotServedOffline,
+    #[strum(serialize = "an isolated device reaches its server")]
+    IsolatedPasses,
+    #[strum(serialize = "a gateway does not become healthy again after an outage")]
+    UnhealthyAfterOutage,
 }
 
 /// A violation with the steps that lead to it. Its text can be replayed.

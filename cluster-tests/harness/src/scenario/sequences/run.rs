@@ -142,11 +142,7 @@ impl Sequence for TrafficSequence {
         } else if let Kind::Inline(action) = step.kind {
             outcome = self.world.act(action, step)?;
         } else if step.kind == Kind::Outage {
-            let parts = step
-                .arguments
-                .iter()
-                .map(|name| name.parse().expect("a part's name"));
-            violations = self.care.check_outage(&mut self.world, &parts.collect())?;
+            violations = self.care.check_outage(&mut self.world, step)?;
         } else if step.kind == Kind::CloneGateway {
             violations = self.care.check_clone(&mut self.world)?;
         }

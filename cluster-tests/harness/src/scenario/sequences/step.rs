@@ -117,7 +117,7 @@ pub enum Kind {
     /// A device gets another address. A device that had it gets the former one.
     #[strum(serialize = "address")]
     Address,
-    /// Parts of the hospital fail together, and are repaired.
+    /// Parts of the hospital fail together, and are repaired. It may end with [`REBOOT`].
     #[strum(serialize = "outage")]
     Outage,
     /// A copy of the single edge runs on another host, is switched off, and is confirmed as off.
@@ -343,6 +343,9 @@ pub(super) fn suggested_commands(output: &str) -> impl Iterator<Item = &str> {
 
     quoted.filter_map(|text| text.strip_prefix("ward "))
 }
+
+/// In an outage: the members of the pair that still run reboot, after the parts have failed.
+pub(super) const REBOOT: &str = "reboot";
 
 /// Stands for the id of the newest case, which depends on the year and on earlier steps.
 pub(super) const NEWEST_CASE: &str = "CASE";

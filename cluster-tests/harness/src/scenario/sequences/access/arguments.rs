@@ -39,10 +39,7 @@ impl State for Model {
             return Vec::new();
         }
 
-        let mut lines = Vec::new();
-        if self.is_sealed {
-            lines.push("unseal".to_owned());
-        }
+        let mut lines = self.outage.repairs();
         if self.is_locked_out && !self.is_up {
             lines.push(format!("restore {SECOND_OPERATOR}"));
         }
@@ -84,8 +81,8 @@ impl Arguments<'_> {
             Command::IdentityEdit => self.identity_edit()?,
             Command::ExpireUnused => self.one_of(["7d", "90d", "never"])?,
             Command::IdentityRevoke => self.revoked_identity()? + self.insistence(),
-            // No device is served after these, and so less is checked.
-            Command::RevokeGateway | Command::Seal if self.random.bool() => return None,
+            // No device is served after this, and so less is checked.
+            Command::RevokeGateway if self.random.bool() => return None,
             Command::RevokeGateway => self.one_of(GATEWAYS)?,
 
             Command::PolicyAdd => self.one_of(POLICIES.map(|(name, _)| name))?,
@@ -108,7 +105,7 @@ impl Arguments<'_> {
             Command::SealRemove if !model.has_spare_seal => return None,
             Command::SealRemove => self.one_of(["OLDEST", "OLDEST", "NEWEST"])?,
             Command::SealRotateFile => self.one_in(2, "--delete-backups").to_owned(),
-            Command::Unseal => only_if(model.is_sealed)?,
+            Command::Unseal => only_if(model.outage.is_sealed)?,
             Command::CaImportChain | Command::SealAddFile | Command::Seal => String::new(),
             Command::SealRotateRoot | Command::SealRotateTerm => String::new(),
         };
@@ -163,7 +160,14 @@ impl Arguments<'_> {
                 self.one_of(hosts.map(|key| &key.name))
             }
             Event::HostOn => self.one_of(&model.off),
-            Event::ReadOnly | Event::Writable => self.one_of(GATEWAYS),
+            Event::ReadOnly | Event::Writable | Event::Reboot => self.one_of(GATEWAYS),
+            Event::NodeOff | Event::NodeOn => Some(String::new()),
+            Event::DaysWithoutKms => self.one_of([2, 7, 14]),
+            Event::WrongClock => {
+                let days = self.one_of([-30, -3, 3, 30])?;
+                Some(format!("{} {days}", self.one_of(GATEWAYS)?))
+            }
+            Event::RightClock => self.one_of(model.outage.wrong_clocks.keys()),
             Event::ConsoleLogin => self.one_of(ACCOUNTS),
         }
     }

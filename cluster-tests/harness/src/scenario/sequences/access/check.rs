@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::layout::{CONSOLE, GATEWAYS};
+use super::layout::{CONSOLE, GATEWAYS, ISOLATED_DEVICE, SERVED_DEVICE};
 use super::model::{Answer, Expected, Key, Model};
 use super::world::{World, gateway, is_called_healthy};
 use crate::process::tool::elements;
@@ -18,6 +18,8 @@ pub(super) struct Check {
     pub(super) violations: Violations,
     /// The status before the present step, if that is a restart or a day.
     former_status: Value,
+    /// The status before the present outage; null while there is none.
+    status_before_outage: Value,
     /// Whether certificates must still lead to the hospital's root after the present step.
     needs_chain: bool,
     /// The keys as they were last tried.
@@ -36,7 +38,13 @@ impl Check {
         self.needs_chain = false;
 
         match action {
-            AccessAction::Event(Event::Restart | Event::Day) => {
+            AccessAction::Event(Event::NodeOff | Event::WrongClock)
+            | AccessAction::Command(Command::Seal)
+                if model.outage.is_over() =>
+            {
+                self.status_before_outage = world.status(model);
+            }
+            AccessAction::Event(Event::Restart | Event::Day) if model.outage.is_over() => {
                 self.former_status = world.status(model);
             }
             // A restore may lose the last seconds. People are slower than that.
@@ -86,16 +94,16 @@ impl Check {
             model.is_down = true;
             self.violations.report(Symptom::NoStart, vec![reason]);
         }
-        if model.is_down || model.is_sealed {
+        if model.is_down {
             return;
         }
 
-        if model.must_serve() {
-            self.attempts.messages += 1;
-            self.violations.confirm(Symptom::DeviceNotServed, || {
-                Vec::from_iter(world.send().err())
-            });
+        self.devices(world, model);
+        if !model.outage.is_over() {
+            return;
         }
+
+        self.recovery(world, model);
         if self.needs_chain && !world.leads_to_root(model) {
             self.violations
                 .report(Symptom::ChainLost, vec!["a renewed certificate".to_owned()]);
@@ -116,6 +124,47 @@ impl Check {
         if action == AccessAction::Event(Event::Restart) {
             self.restarted_gateways(world, model);
         }
+    }
+
+    fn devices(&mut self, world: &World, model: &Model) {
+        if model.must_serve() {
+            let symptom = if model.outage.is_over() {
+                Symptom::DeviceNotServed
+            } else {
+                Symptom::NotServedOffline
+            };
+
+            self.attempts.messages += 1;
+            self.violations
+                .confirm(symptom, || Vec::from_iter(world.send(SERVED_DEVICE).err()));
+        }
+
+        self.attempts.refusals += 1;
+        if world.send(ISOLATED_DEVICE).is_ok() || world.has_isolated_device_passed() {
+            self.violations
+                .report(Symptom::IsolatedPasses, vec![ISOLATED_DEVICE.to_owned()]);
+        }
+    }
+
+    /// After an outage, the gateways become as healthy as before it, and nobody has to act.
+    fn recovery(&mut self, world: &World, model: &Model) {
+        let former = std::mem::take(&mut self.status_before_outage);
+        let must_recover = |name: &&str| {
+            is_called_healthy(gateway(&former, name)) && !model.read_only.contains(*name)
+        };
+
+        let names: Vec<_> = GATEWAYS.into_iter().filter(must_recover).collect();
+        if names.is_empty() || !model.must_serve() {
+            return;
+        }
+
+        self.violations.confirm(Symptom::UnhealthyAfterOutage, || {
+            let status = world.status(model);
+            let gateways = names.iter().map(|name| gateway(&status, name));
+
+            let unhealthy = gateways.filter(|gateway| !is_called_healthy(gateway));
+            unhealthy.map(Value::to_string).collect()
+        });
     }
 
     /// Tries the keys of people and of the application that were not tried in their present state.
@@ -201,7 +250,7 @@ impl Check {
 
             if is_revoked {
                 self.attempts.refusals += 1;
-                let serving = world.send().ok().map(|()| name.to_owned());
+                let serving = world.send(SERVED_DEVICE).ok().map(|()| name.to_owned());
                 self.violations
                     .report(Symptom::RevokedAdmitted, Vec::from_iter(serving));
             } else if was_healthy && !model.off.contains(name) {
@@ -230,7 +279,7 @@ enum Reach {
 impl Reach {
     fn of(action: AccessAction) -> Self {
         match action {
-            AccessAction::Event(Event::Restart | Event::Restore)
+            AccessAction::Event(Event::Restart | Event::Restore | Event::NodeOn)
             | AccessAction::Command(Command::CaRetire | Command::CaCancel | Command::Unseal) => {
                 Self::Everybody
             }

@@ -14,6 +14,11 @@ pub(super) const CONSOLE: &str = "console";
 /// The id of each is also its role.
 pub(super) const GATEWAYS: [&str; 2] = ["core", "edge"];
 
+/// No order concerns the first device. The second is isolated from the installation on.
+pub(super) const DEVICES: [&str; 2] = [SERVED_DEVICE, ISOLATED_DEVICE];
+pub(super) const SERVED_DEVICE: &str = "mon-1";
+pub(super) const ISOLATED_DEVICE: &str = "pump-1";
+
 pub(super) const APPLICATION_HOSTS: [&str; 3] = ["portal", "portal@web-2", "portal@web-3"];
 pub(super) const APPLICATION_KEY: &str = "app/portal/notes";
 

@@ -1,5 +1,6 @@
 //! The topic *access*: also after a restart of everything, the device is served, two people can
-//! make a change, and whoever was revoked is refused.
+//! make a change, and whoever was revoked is refused. The device is served without the KMS too, and
+//! one that is isolated never.
 //!
 //! `world` runs a step, and `model` notes whom people have admitted, revoked or given up. It does
 //! not know who may approve for whom: `check` lets them try.
@@ -8,6 +9,7 @@ mod arguments;
 mod check;
 mod layout;
 mod model;
+mod outage;
 #[cfg(test)]
 mod tests;
 mod world;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::layout::{ACCOUNTS, CONSOLE, FIRST_OPERATOR, GATEWAYS, OPERATOR_FOLDER, gateway_folder};
+use super::outage::Outage;
 use crate::scenario::sequences::access_action::{AccessAction, Command, Event};
 use crate::scenario::sequences::step::Step;
 
@@ -18,6 +19,8 @@ pub(crate) struct Model {
     pub(super) prepared: BTreeMap<String, Answer>,
     /// The people whose key was given an end, which a later key inherits.
     ending: BTreeSet<String>,
+    /// Whether keys end that are not used.
+    limits_unused_keys: bool,
     pub(super) policies: BTreeSet<String>,
     /// The steps that would continue the requests that wait.
     pub(super) paused: Vec<Step>,
@@ -26,7 +29,7 @@ pub(crate) struct Model {
     /// Whether a day has passed since the last step of the rotation.
     pub(super) has_waited: bool,
     pub(super) has_spare_seal: bool,
-    pub(super) is_sealed: bool,
+    pub(super) outage: Outage,
     pub(super) off: BTreeSet<String>,
     pub(super) read_only: BTreeSet<String>,
     /// Whether somebody has insisted on a change that may lock people out.
@@ -141,7 +144,7 @@ impl Model {
         let works =
             |name: &&str| self.expected(name) == Expected::Admitted && !self.off.contains(*name);
 
-        !self.is_sealed && GATEWAYS.iter().all(works)
+        !self.outage.delays_gateways && GATEWAYS.iter().all(works)
     }
 
     pub(super) fn is_possible(&self, action: AccessAction, step: &Step) -> bool {
@@ -149,11 +152,7 @@ impl Model {
             return action == AccessAction::Event(Event::Install);
         }
 
-        let works_sealed = matches!(
-            action,
-            AccessAction::Command(Command::Unseal) | AccessAction::Event(Event::Restart)
-        );
-        if self.is_down || (self.is_sealed && !works_sealed) {
+        if self.is_down || !self.outage.permits(action) {
             return false;
         }
 
@@ -184,6 +183,16 @@ impl Model {
             AccessAction::Event(Event::HostOn) => self.off.contains(name),
             AccessAction::Event(Event::ReadOnly) => is_gateway && !self.read_only.contains(name),
             AccessAction::Event(Event::Writable) => self.read_only.contains(name),
+
+            AccessAction::Event(Event::NodeOff | Event::NodeOn) => !self.is_up,
+            // Nobody could extend or use a key in time.
+            AccessAction::Event(Event::DaysWithoutKms) => {
+                self.ending.is_empty() && !self.limits_unused_keys
+            }
+            AccessAction::Event(Event::Reboot | Event::WrongClock) => {
+                is_gateway && !is_managed && !self.off.contains(name)
+            }
+            AccessAction::Event(Event::RightClock) => self.outage.wrong_clocks.contains_key(name),
         }
     }
 
@@ -242,10 +251,14 @@ impl Model {
 
             Command::SealAddFile => self.has_spare_seal = true,
             Command::SealRotateFile | Command::SealRemove => self.has_spare_seal = false,
-            Command::Seal => self.is_sealed = true,
-            Command::Unseal => self.is_sealed = false,
+            Command::Seal => self.outage.is_sealed = true,
+            Command::Unseal => {
+                self.outage.is_sealed = false;
+                self.outage.delays_gateways = false;
+            }
 
-            Command::ExpireUnused | Command::Logout | Command::CaImportChain => {}
+            Command::ExpireUnused => self.limits_unused_keys = name != "never",
+            Command::Logout | Command::CaImportChain => {}
             Command::SealRotateRoot | Command::SealRotateTerm => {}
         }
     }
@@ -277,7 +290,15 @@ impl Model {
             Event::HostOn => _ = self.off.remove(name),
             Event::ReadOnly => _ = self.read_only.insert(name.to_owned()),
             Event::Writable => _ = self.read_only.remove(name),
-            Event::Restart | Event::ConsoleLogin => {}
+            Event::NodeOff => self.outage.is_node_off = true,
+            Event::NodeOn => self.outage.is_node_off = false,
+            Event::WrongClock => {
+                let days = step.parsed(1);
+                self.outage.wrong_clocks.insert(name.to_owned(), days);
+            }
+            Event::RightClock => _ = self.outage.wrong_clocks.remove(name),
+            Event::Restart => self.outage.delays_gateways = self.is_up && self.outage.is_sealed,
+            Event::Reboot | Event::DaysWithoutKms | Event::ConsoleLogin => {}
         }
     }
 

@@ -5,6 +5,8 @@
 //! | a member and the core work | serve each flow of the pair again |
 //! | a member works, the core does not | later deliver what the single edge delivers |
 //! | no member works, or the core does not | not report a good status |
+//!
+//! All of that also holds without the node, and after the members have rebooted meanwhile.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -14,6 +16,7 @@ use super::{Care, confirm_losses, losses};
 use crate::process::wait;
 use crate::scenario::sequences::layout::{Edge, Flow, MEMBERS, Part, Traffic};
 use crate::scenario::sequences::report::{Inconclusive, Symptom, Violation};
+use crate::scenario::sequences::step::{REBOOT, Step};
 use crate::scenario::sequences::world::World;
 
 impl Care {
@@ -21,18 +24,18 @@ impl Care {
     pub(crate) fn check_outage(
         &self,
         world: &mut World,
-        parts: &BTreeSet<Part>,
+        step: &Step,
     ) -> Result<Vec<Violation>, Inconclusive> {
         let mut flows = self.arriving.clone();
         flows.retain(|flow| flow.traffic.is_routed());
         flows.extend(Traffic::ROUTED.map(|traffic| Edge::Pair.control(traffic)));
 
-        let mut violations = run(world, parts, &flows)?;
+        let mut violations = run(world, step, &flows)?;
 
         // On an overloaded machine keepalived's check can fail by itself, and the single edge has
         // none. So a violation counts only if a second outage shows it too.
         if !violations.is_empty() {
-            let repeated = run(world, parts, &flows)?;
+            let repeated = run(world, step, &flows)?;
             violations.retain(|first| {
                 repeated
                     .iter()
@@ -43,11 +46,12 @@ impl Care {
     }
 }
 
-fn run(
-    world: &mut World,
-    parts: &BTreeSet<Part>,
-    flows: &[Flow],
-) -> Result<Vec<Violation>, Inconclusive> {
+fn run(world: &mut World, step: &Step, flows: &[Flow]) -> Result<Vec<Violation>, Inconclusive> {
+    let names = step.arguments.iter().filter(|name| *name != REBOOT);
+    let parts: &BTreeSet<Part> = &names
+        .map(|name| name.parse().expect("a part's name"))
+        .collect();
+
     let is_intact = |member: &&str| parts.iter().all(|part| part.host() != *member);
     let has_member = MEMBERS.iter().any(is_intact);
     let has_core = !parts.contains(&Part::Core);
@@ -55,6 +59,9 @@ fn run(
     wait_for_good_status(world)?;
     for part in parts {
         world.fail(*part);
+    }
+    if step.has_argument(REBOOT) {
+        world.reboot_members();
     }
 
     let during_outage = if has_member && has_core {

@@ -43,7 +43,7 @@ impl Check {
                 .report(Symptom::NoBackupWarning, after.kms.newer_than(&before.kms));
         }
 
-        let must_serve = action == KeyAction::Event(Event::Send) && after.hosts.stopped.is_empty();
+        let must_serve = action == KeyAction::Event(Event::Send) && after.hosts.has_core();
         if must_serve && !answer.is_done {
             self.violations
                 .report(Symptom::DeviceNotServed, vec![answer.text.clone()]);

@@ -19,8 +19,10 @@ use self::inline::Bed;
 use self::receivers::Receivers;
 use super::layout::{MEMBERS, Part};
 use super::step::Topic;
+use crate::cluster::boot_id::BootId;
 use crate::cluster::clock::Clock;
 use crate::cluster::disk::Disk;
+use crate::cluster::machine::Machine;
 use crate::network::namespaces::Network;
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
@@ -41,7 +43,7 @@ impl Setup {
         match topic {
             Topic::Traffic => "root, iproute2, nftables, keepalived, curl and systemctl",
             Topic::Keys => "root, loop devices, e2fsprogs, bindfs and faketime",
-            Topic::Access => "faketime, setpriv, openssl and curl",
+            Topic::Access => "root, faketime, unshare, setpriv, openssl and curl",
         }
     }
 
@@ -66,9 +68,9 @@ impl Setup {
             }
             Topic::Access => {
                 let dir = tempfile::tempdir().expect("a temporary folder");
-                let has_faketime = Clock::new(dir.path(), "probe").is_some();
+                let has_machines = Machine::new(dir.path(), "probe").is_some();
 
-                has_faketime && has("setpriv") && has("openssl") && has("curl")
+                has_machines && has("openssl") && has("curl")
             }
         }
     }
@@ -78,6 +80,8 @@ impl Setup {
 pub(super) struct World {
     /// By the name of their log.
     processes: BTreeMap<String, Running>,
+    /// Of the gateways whose host has rebooted.
+    boot_ids: BTreeMap<&'static str, BootId>,
     receivers: Receivers,
     /// From the first step at the box on.
     bed: Option<Bed>,
@@ -96,6 +100,7 @@ impl World {
 
         let mut world = Self {
             processes: BTreeMap::new(),
+            boot_ids: BTreeMap::new(),
             receivers: Receivers::start(&network),
             bed: None,
             network,
@@ -144,6 +149,21 @@ impl World {
         }
     }
 
+    /// The members that run lose their power, and start after another boot.
+    pub(super) fn reboot_members(&mut self) {
+        for member in MEMBERS {
+            if self.processes.remove(member).is_none() {
+                continue;
+            }
+
+            let first = || BootId::new(self.dir.path(), member);
+            self.boot_ids.entry(member).or_insert_with(first).reboot();
+
+            // One that never becomes ready is a violation, which the check finds.
+            self.spawn_ward(member, member, "gateway");
+        }
+    }
+
     /// Waits until one member has the floating address, and the other could take it.
     pub(super) fn wait_for_pair(&self) {
         wait::until("one member is master and one is backup", || {
@@ -154,10 +174,14 @@ impl World {
         });
     }
 
-    /// `command` is `node`, `collector` or `gateway`.
     fn start_ward(&mut self, host: &str, name: &str, command: &str) {
+        self.spawn_ward(host, name, command).wait_ready();
+    }
+
+    /// `command` is `node`, `collector` or `gateway`.
+    fn spawn_ward(&mut self, host: &str, name: &str, command: &str) -> &mut Running {
         let settings = self.path(&format!("{name}/{command}.toml"));
-        let service = Service {
+        let mut service = Service {
             name: name.to_owned(),
             program: self.tool.program.clone(),
             arguments: vec![command.to_owned(), "--config".to_owned(), settings],
@@ -165,9 +189,14 @@ impl World {
             folder: self.dir.path().to_owned(),
         };
 
-        let mut running = self.network.within(host, || service.start());
-        running.wait_ready();
+        if let Some(boot_id) = self.boot_ids.get(name) {
+            (service.program, service.arguments) =
+                boot_id.command(&service.program, &service.arguments);
+        }
+
+        let running = self.network.within(host, || service.start());
         self.processes.insert(service.name, running);
+        self.processes.get_mut(name).expect("it was inserted")
     }
 
     /// Runs a command that must succeed, and returns its output.

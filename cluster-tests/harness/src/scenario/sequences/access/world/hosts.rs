@@ -5,15 +5,16 @@ use std::io::{self, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::thread::sleep;
 use std::time::Duration;
 
 use net::identity::IdentityDir;
 use rustix::process::{Pid, Signal};
 
 use super::World;
+use crate::cluster::clock::CLOCKS_FOLLOW;
 use crate::process::files::{self, create_private_folder};
 use crate::process::service::{Running, Service, is_alive, signal};
-use crate::process::tool::path_text;
 use crate::process::wait;
 use crate::scenario::sequences::access::layout::{
     GATEWAYS, NODE_FOLDER, NODE_SETTINGS, gateway_folder,
@@ -25,6 +26,10 @@ use crate::scenario::sequences::step::Step;
 impl World {
     /// Waits until the node answers somebody. The error has the end of the log, and the answers.
     pub(crate) fn wait_until_started(&mut self, model: &Model) -> Result<(), String> {
+        if model.outage.is_node_off {
+            return Ok(());
+        }
+
         let name = if model.is_up { "up" } else { "node" };
         let needs_ready_file = model.is_up && model.must_serve();
 
@@ -70,6 +75,13 @@ impl World {
             Event::HostOn => {}
             Event::ReadOnly => self.set_writable(name, false),
             Event::Writable => self.set_writable(name, true),
+
+            Event::NodeOff => drop(self.processes.remove("node")),
+            Event::NodeOn => _ = self.start("node"),
+            Event::DaysWithoutKms => self.pass_days_without_kms(step.parsed(0), model),
+            Event::Reboot => self.reboot(name),
+            Event::WrongClock => self.set_clock_error(name, step.parsed(1)),
+            Event::RightClock => self.set_clock_error(name, 0),
         }
 
         Answer {
@@ -81,11 +93,10 @@ impl World {
     pub(super) fn start(&mut self, name: &str) -> &mut Running {
         let line = match name {
             "up" => format!(
-                "up --nodes 1 --data-dir {} --ready-file {} --route mon-1:hl7@{}={}",
+                "up --nodes 1 --data-dir {} --ready-file {} {}",
                 self.path("site"),
                 self.path("ready"),
-                self.listener,
-                self.server.address,
+                self.route_options(),
             ),
             "node" => format!("node --config {}", self.path(NODE_SETTINGS)),
             _ => format!(
@@ -100,25 +111,22 @@ impl World {
     }
 
     pub(super) fn spawn(&self, name: &str, line: &str) -> Running {
-        // Root could write a read-only folder otherwise.
-        let is_root = rustix::process::geteuid().is_root();
-        let restriction = if is_root {
-            "--bounding-set=-dac_override"
-        } else {
-            "--no-new-privs"
-        };
+        let machine = self.machines.get(name).unwrap_or(&self.central_machine);
 
-        let mut arguments = vec![restriction.to_owned(), path_text(&self.ward)];
-        arguments.extend(line.split_whitespace().map(str::to_owned));
-
-        let service = Service {
+        machine.start(&Service {
             name: name.to_owned(),
-            program: "setpriv".into(),
-            arguments,
-            environment: self.clock.environment(),
+            program: self.ward.clone(),
+            arguments: line.split_whitespace().map(str::to_owned).collect(),
+            environment: Vec::new(),
             folder: self.dir.path().to_owned(),
-        };
-        service.start()
+        })
+    }
+
+    fn route_options(&self) -> String {
+        let server = self.server.address;
+        let option = |(device, listener)| format!("--route {device}:hl7@{listener}={server}");
+
+        Vec::from_iter(self.listeners.iter().map(option)).join(" ")
     }
 
     pub(super) fn stop(&mut self, name: &str) {
@@ -213,8 +221,7 @@ impl World {
     /// The clocks advance in two jumps, so that running processes renew before they expire.
     fn pass_day(&mut self, model: &Model) {
         for _ in 0..2 {
-            self.clock_offset += Duration::from_hours(13);
-            self.clock.set(self.clock_offset, true);
+            self.advance_clocks(Duration::from_hours(13), model);
             self.wait_for_node_clock();
             self.wait_for_renewals(model);
         }
@@ -224,6 +231,36 @@ impl World {
                 self.use_key(key);
             }
         }
+    }
+
+    fn pass_days_without_kms(&mut self, days: u64, model: &Model) {
+        self.advance_clocks(Duration::from_hours(24 * days), model);
+
+        // The clock of a gateway cannot be read from outside.
+        sleep(CLOCKS_FOLLOW);
+    }
+
+    /// A wrong clock stays as wrong as it is.
+    fn advance_clocks(&mut self, time: Duration, model: &Model) {
+        self.clock_offset += time;
+        self.central_machine.set_clock(self.clock_offset, 0);
+
+        for (name, machine) in &mut self.machines {
+            let error_days = model.outage.wrong_clocks.get(*name).copied();
+            machine.set_clock(self.clock_offset, error_days.unwrap_or(0));
+            machine.add_uptime(time);
+        }
+    }
+
+    fn set_clock_error(&self, gateway: &str, days: i64) {
+        self.machines[gateway].set_clock(self.clock_offset, days);
+        sleep(CLOCKS_FOLLOW);
+    }
+
+    fn reboot(&mut self, gateway: &str) {
+        self.processes.remove(gateway);
+        self.machines.get_mut(gateway).expect("a gateway").reboot();
+        self.start(gateway);
     }
 
     /// A running process sees a jump up to a second later than the provider and new processes do.

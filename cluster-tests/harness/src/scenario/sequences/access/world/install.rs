@@ -7,7 +7,7 @@ use std::time::Duration;
 use common::reason::Reason;
 
 use super::World;
-use crate::cluster::clock::Clock;
+use crate::cluster::machine::Machine;
 use crate::peers::authority::{Authority, CertificateExpiry};
 use crate::peers::hl7::AckServer;
 use crate::peers::provider::Provider;
@@ -16,8 +16,8 @@ use crate::process::ports::free_address;
 use crate::process::tool::Tool;
 use crate::process::wait;
 use crate::scenario::sequences::access::layout::{
-    APPLICATION_KEY, CONSOLE, NODE_FOLDER, NODE_SETTINGS, OPERATOR_FOLDER, POLICIES, PROBE_POLICY,
-    SEAL_FILE, gateway_folder,
+    APPLICATION_KEY, CONSOLE, DEVICES, GATEWAYS, ISOLATED_DEVICE, NODE_FOLDER, NODE_SETTINGS,
+    OPERATOR_FOLDER, POLICIES, PROBE_POLICY, SEAL_FILE, gateway_folder,
 };
 use crate::scenario::sequences::loopback;
 use crate::scenario::sequences::step::Step;
@@ -30,15 +30,18 @@ impl World {
         let dir = tempfile::tempdir_in(&setup.dir).expect("a temporary folder");
         let authority = Authority::new("Web servers");
         let certificate = authority.issue("127.0.0.1", CertificateExpiry::Later);
+        let machine = |name| Machine::new(dir.path(), name).expect(Machine::NEEDS);
 
         let world = Self {
             processes: BTreeMap::new(),
             is_starting: false,
             server: AckServer::start(),
-            listener: free_address(),
+            bytes_before_isolation: 0,
+            listeners: DEVICES.map(|device| (device, free_address())).into(),
             provider: Provider::start(&certificate),
             ward: std::path::absolute(&setup.ward).expect("a path"),
-            clock: Clock::new(dir.path(), "all").expect("faketime"),
+            machines: GATEWAYS.map(|name| (name, machine(name))).into(),
+            central_machine: machine("central"),
             clock_offset: Duration::ZERO,
             name_count: 0,
             dir,
@@ -77,6 +80,18 @@ impl World {
             &[CONSOLE, "--role", "viewer"],
             &["--out", &self.path(CONSOLE)],
         );
+        self.isolate_device(&tool);
+    }
+
+    /// It is served before, so nothing but the order stops it.
+    fn isolate_device(&mut self, tool: &Tool) {
+        wait::until("the second device is served", || {
+            self.send(ISOLATED_DEVICE).ok()
+        });
+
+        let line = format!("device contain {ISOLATED_DEVICE} --level isolate --yes --wait=60");
+        tool.run_as_operator(&Vec::from_iter(line.split(' ')), None);
+        self.bytes_before_isolation = self.server.received().len();
     }
 
     /// Backups begin with the next start.
@@ -108,13 +123,14 @@ impl World {
 
     fn install_gateways(&mut self, tool: &Tool) {
         let tunnel = free_address();
-        let core = settings::tunnel(tunnel) + &RESULTS.service(self.server.address, &["mon-1"]);
-        let edge = RESULTS.route("mon-1", self.listener, (tunnel, "core"));
+        let core = settings::tunnel(tunnel) + &RESULTS.service(self.server.address, &DEVICES);
 
-        tool.run_as_operator(
-            &["device", "add", "mon-1", "--gateway", "edge"],
-            Some(Reason::DeviceExists),
-        );
+        let mut edge = String::new();
+        for (device, listener) in &self.listeners {
+            let add = ["device", "add", device, "--gateway", "edge"];
+            tool.run_as_operator(&add, Some(Reason::DeviceExists));
+            edge += &RESULTS.route(device, *listener, (tunnel, "core"));
+        }
 
         for (role, tables) in [("core", core), ("edge", edge)] {
             loopback::install_gateway(tool, &self.path(&gateway_folder(role)), role, &tables);

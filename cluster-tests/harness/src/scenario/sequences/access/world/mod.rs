@@ -1,5 +1,5 @@
-//! The running hospital of the topic *access*, on loopback: a node, a core and an edge with one
-//! device, as separate processes or under `ward up`, and the hospital's provider and CA.
+//! The running hospital of the topic *access*, on loopback: a node, a core and an edge with two
+//! devices, as separate processes or under `ward up`, and the hospital's provider and CA.
 //!
 //! The tool runs in the world's folder, so the paths in its arguments are relative.
 
@@ -20,9 +20,10 @@ use std::time::Duration;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::layout::GATEWAYS;
+use super::layout::{GATEWAYS, ISOLATED_DEVICE};
 use super::model::{Answer, Model};
-use crate::cluster::clock::Clock;
+use crate::cluster::machine::Machine;
+use crate::network::capture::contains;
 use crate::peers::hl7::{self, AckServer};
 use crate::peers::provider::Provider;
 use crate::process::service::Running;
@@ -38,11 +39,16 @@ pub(super) struct World {
     /// True from a start until the node has answered.
     is_starting: bool,
     server: AckServer,
-    /// Where the device connects.
-    listener: SocketAddr,
+    /// How many bytes the server had got when the second device was isolated.
+    bytes_before_isolation: usize,
+    /// Where each device connects.
+    listeners: BTreeMap<&'static str, SocketAddr>,
     provider: Provider,
     ward: PathBuf,
-    clock: Clock,
+    /// Of the gateways, unless `ward up` runs them.
+    machines: BTreeMap<&'static str, Machine>,
+    /// Of all other processes. The tool has its wall clock.
+    central_machine: Machine,
     clock_offset: Duration,
     /// How many unique names were made.
     name_count: usize,
@@ -70,11 +76,18 @@ impl World {
         Ok(answer)
     }
 
-    /// The device sends a message. The error is what it meets instead of an answer.
-    pub(super) fn send(&self) -> Result<(), String> {
-        let answer = hl7::exchange(self.listener, &hl7::message("1", "DOE^JANE"));
+    /// A device sends a message. The error is what it meets instead of an answer.
+    pub(super) fn send(&self, device: &str) -> Result<(), String> {
+        let message = hl7::message_from(device, "1", "DOE^JANE");
+        let answer = hl7::exchange(self.listeners[device], &message);
 
         answer.map(drop).map_err(|error| error.to_string())
+    }
+
+    pub(super) fn has_isolated_device_passed(&self) -> bool {
+        let received = &self.server.received()[self.bytes_before_isolation..];
+
+        contains(received, ISOLATED_DEVICE.as_bytes())
     }
 
     fn unique(&mut self, name: &str) -> String {

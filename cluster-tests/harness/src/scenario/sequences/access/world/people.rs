@@ -122,7 +122,7 @@ impl World {
             .args(line.split_whitespace());
         command
             .current_dir(&self.dir)
-            .envs(self.clock.environment());
+            .envs(self.central_machine.clock_environment());
 
         command
             .stdin(Stdio::null())

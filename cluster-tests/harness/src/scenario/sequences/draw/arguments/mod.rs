@@ -12,7 +12,7 @@ use crate::scenario::sequences::layout::{
 use crate::scenario::sequences::model::{
     DeviceState, Enrolment, MOST_CRITICAL, Model, NEGATIVE_MARKS, POSITIVE_MARKS,
 };
-use crate::scenario::sequences::step::{Kind, NEWEST_CASE};
+use crate::scenario::sequences::step::{Kind, NEWEST_CASE, REBOOT};
 
 pub(super) struct Arguments<'a> {
     random: &'a mut Rng,
@@ -325,6 +325,9 @@ impl<'a> Arguments<'a> {
     fn outage(&mut self) -> String {
         let parts = self.some_of(Part::iter().map(|part| part.to_string()), 2);
 
+        if self.one_in(3) {
+            return format!("{} {} {REBOOT}", Part::Node, parts[0]);
+        }
         parts.join(" ")
     }
 

@@ -64,9 +64,7 @@ impl Hosts {
 
         match event {
             Event::Send => self.has_core(),
-            Event::Wait => true,
-            // Days without the KMS end every offline allowance.
-            Event::Days => self.has_node(),
+            Event::Wait | Event::Days => true,
             Event::Stop | Event::Set => !self.stopped.contains(&step.parsed(0)),
             Event::Start => self.stopped.contains(&step.parsed(0)),
             Event::Unmount | Event::Hang => match step.parsed(0) {

@@ -11,7 +11,7 @@ use crate::process::files::create_private_folder;
 use crate::process::wait;
 use crate::scenario::sequences::key_action::Event;
 use crate::scenario::sequences::keys::layout::{Process, Volume};
-use crate::scenario::sequences::keys::model::{Answer, Model};
+use crate::scenario::sequences::keys::model::Answer;
 use crate::scenario::sequences::step::Step;
 
 impl World {
@@ -20,9 +20,9 @@ impl World {
         hl7::message_from(name, name, "DOE^JANE")
     }
 
-    pub(super) fn event(&mut self, event: Event, step: &Step, model: &Model) -> Answer {
+    pub(super) fn event(&mut self, event: Event, step: &Step) -> Answer {
         match event {
-            Event::Send => return self.send(step.argument(0), model),
+            Event::Send => return self.send(step.argument(0)),
             Event::Set => return self.set(step),
 
             Event::Wait => sleep(Duration::from_secs(step.parsed(0))),
@@ -45,16 +45,9 @@ impl World {
         }
     }
 
-    /// A gateway may have to reconnect or renew a certificate first. Without the node it may never
-    /// serve, so the device tries once.
-    fn send(&mut self, device: &str, model: &Model) -> Answer {
-        let limit = if model.hosts.has_node() {
-            wait::DEADLINE
-        } else {
-            Duration::ZERO
-        };
-
-        let answered = wait::within(limit, || {
+    /// A gateway may have to start or reconnect first.
+    fn send(&mut self, device: &str) -> Answer {
+        let answered = wait::within(wait::DEADLINE, || {
             let value = self.unique_value();
             let time_ms = sys::clock::wall_ms() + self.clock_offset.as_secs() * 1000;
             hl7::exchange(self.listeners[device], &Self::message(&value)).ok()?;

@@ -64,7 +64,7 @@ impl World {
                 let value = self.unique_value();
                 self.agent.request(request, step, &value, model)
             }
-            KeyAction::Event(event) => Ok(self.event(event, step, model)),
+            KeyAction::Event(event) => Ok(self.event(event, step)),
         }
     }
 
@@ -88,7 +88,7 @@ impl World {
     fn start_process(&mut self, process: Process) {
         let running = self.spawn(&process.to_string(), &self.command_of(process));
 
-        // A core is not ready without the node.
+        // A core of a release is not ready without the node.
         if process == Process::Node {
             running.wait_ready();
         }
