@@ -10,7 +10,7 @@ use gateway_proxy::admission::ContainmentState;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{SockFilter, SockRef};
 
-use crate::pair::{Pair, Setup, accept, nobody, pass};
+use crate::pair::{Pair, Setup, accept, nobody, pass, until};
 use crate::relay::Relay;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,6 +102,10 @@ impl Flow {
             assert!(drop_packets(lost));
         } else {
             self.relay.fall_silent();
+            // The filter drops only what arrives, and a retransmission would be a sign of life.
+            until("the relay has nothing to repeat", || {
+                self.relay.is_acknowledged().then_some(())
+            });
             assert!(self.relay.lose_packets());
         }
 

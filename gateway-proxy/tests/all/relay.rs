@@ -124,6 +124,13 @@ impl Relay {
         true
     }
 
+    /// Whether both gateways have acknowledged all that was sent to them.
+    pub(crate) fn is_acknowledged(&self) -> bool {
+        let state = self.0.state.lock().unwrap();
+        let mut progress = state.live.iter().map(sys::tcp::progress);
+        progress.all(|it| !it.unwrap().in_flight)
+    }
+
     /// The path of those tunnels is there again.
     pub(crate) fn pass_packets(&self) {
         for tcp in self.0.state.lock().unwrap().lossy.drain(..) {
