@@ -1,5 +1,5 @@
-//! Confirmation before a revocation, a retirement or sealing: says what stops, and asks.
-//! Scripts have no terminal and are not asked.
+//! Confirmation before a command cuts off, seals or destroys: says what stops, and asks. Scripts
+//! have no terminal and are not asked.
 
 use std::io::IsTerminal;
 use std::path::Path;
@@ -8,23 +8,23 @@ use gateway_proxy::flow::FlowState;
 use kms_client::Client;
 
 use crate::arguments::GlobalOptions;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
-use crate::output::{print_note, prompt};
 
 pub(crate) async fn confirm_devices(
     global: &GlobalOptions,
     client: &Client,
     ids: &[String],
 ) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    describe_devices(global, client, ids).await;
-    print_note(
+    };
+    describe_devices(&dialog, global, client, ids).await;
+    dialog.show(
         "After this they are cut off permanently, and their certificates are refused; their \
          archive stays. `contain --level isolate` cuts them off until `release`.",
     );
-    confirm("revoke", &ids.join(" "))
+    confirm(&dialog, "revoke", &ids.join(" "))
 }
 
 pub(crate) async fn confirm_retirement(
@@ -32,52 +32,52 @@ pub(crate) async fn confirm_retirement(
     client: &Client,
     ids: &[String],
 ) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    describe_devices(global, client, ids).await;
-    print_note(
+    };
+    describe_devices(&dialog, global, client, ids).await;
+    dialog.show(
         "After this their routes are removed and they are cut off. Their archive and history stay, \
          and `ward device add ID --anew` can use their ids again.",
     );
-    confirm("retire", &ids.join(" "))
+    confirm(&dialog, "retire", &ids.join(" "))
 }
 
 /// Confirms that an operator or application, `ROLE:ID`, is revoked.
 pub(crate) fn confirm_identity(name: &str, hosts: &[String]) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    print_note(format_args!(
+    };
+    dialog.show(format_args!(
         "After this every request of {name} is refused, until it enrols again with a new token."
     ));
     if hosts.len() > 1 {
-        print_note(format_args!(
+        dialog.show(format_args!(
             "This revokes all its hosts: {}.",
             hosts.join(", ")
         ));
     }
-    confirm("revoke", name)
+    confirm(&dialog, "revoke", name)
 }
 
 /// Confirms that the login provider is removed.
 pub(crate) fn confirm_provider(issuer: &str) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    print_note("This ends all logins. Only operators with a key of their own keep their access.");
-    confirm("remove", issuer)
+    };
+    dialog.show("This ends all logins. Only operators with a key of their own keep their access.");
+    confirm(&dialog, "remove", issuer)
 }
 
 pub(crate) fn confirm_seal() -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    print_note(
+    };
+    dialog.show(
         "This stops all use of keys until `ward unseal`, and cuts devices off when their offline \
          allowance ends. `ward seal --help` lists the commands for seals.",
     );
-    if prompt("To seal the cluster, type seal: ")?.trim() != "seal" {
+    if dialog.prompt("To seal the cluster, type seal: ")? != "seal" {
         return Err(Failure::new(
             Reason::INVALID_ARGUMENT,
             "the cluster was not sealed",
@@ -86,17 +86,22 @@ pub(crate) fn confirm_seal() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Confirms that versions of a secret are deleted or erased.
-pub(crate) fn confirm_secret(verb: &str, name: &str, effect: &str) -> Result<(), Failure> {
-    if !is_at_terminal() {
+/// Confirms that something is destroyed, such as a secret or a backup, by having its name typed.
+pub(crate) fn confirm_by_name(verb: &str, name: &str, effect: &str) -> Result<(), Failure> {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    print_note(effect);
-    confirm(verb, name)
+    };
+    dialog.show(effect);
+    confirm(&dialog, verb, name)
 }
 
 /// Prints what each device is, and how many connections it has.
-async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String]) {
+async fn describe_devices(
+    dialog: &Dialog,
+    global: &GlobalOptions,
+    client: &Client,
+    ids: &[String],
+) {
     let known = client.list_devices().await.unwrap_or_default();
     let flows = flows_here(&global.data_dir, "edge");
     for id in ids {
@@ -106,7 +111,7 @@ async fn describe_devices(global: &GlobalOptions, client: &Client, ids: &[String
             let what = what.map(|what| what.trim().to_owned());
             let what = what.filter(|what| !what.is_empty());
             let what = what.map_or(String::new(), |what| format!(" ({what})"));
-            print_note(format_args!(
+            dialog.show(format_args!(
                 "{id}{what}: {}",
                 connections(&flows, |flow| flow.device == *id)
             ));
@@ -119,9 +124,9 @@ pub(crate) async fn confirm_gateway(
     client: &Client,
     id: &str,
 ) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
+    };
     let devices = client.list_devices().await.unwrap_or_default();
     let report = client.cluster_report().await;
     let groups = report.map(|report| report.groups).unwrap_or_default();
@@ -138,30 +143,31 @@ pub(crate) async fn confirm_gateway(
         ),
     };
     let flows = flows_here(&global.data_dir, id);
-    print_note(format_args!(
+    dialog.show(format_args!(
         "{id}: {}; {devices}",
         connections(&flows, |_| true)
     ));
-    print_note(
+    dialog.show(
         "After this it serves no route, and its certificate is refused permanently. A box still \
          bridges its port.",
     );
-    confirm("revoke", id)
+    confirm(&dialog, "revoke", id)
 }
 
 /// Asks before orders stop waiting for the former host of a gateway.
 pub(crate) fn confirm_host_off(id: &str) -> Result<(), Failure> {
-    if !is_at_terminal() {
+    let Some(dialog) = Dialog::open() else {
         return Ok(());
-    }
-    print_note(format_args!(
+    };
+    dialog.show(format_args!(
         "If a former host of {id} still runs, it may forward for a device whose containment is \
          shown as complete. Declare it off only if somebody has seen that it is."
     ));
-    confirm("declare", id)
+    confirm(&dialog, "declare", id)
 }
 
-/// Whether a person can be asked.
+/// Whether a person sees standard error and can answer. It is for commands that change nothing
+/// without an answer. Those that go on without a person ask through a [`Dialog`].
 pub(crate) fn is_at_terminal() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
@@ -181,13 +187,14 @@ fn connections(flows: &Option<Vec<FlowState>>, which: impl Fn(&FlowState) -> boo
     }
 }
 
-/// `verb` is `revoke`, `retire`, `declare`, `delete` or `remove`.
-fn confirm(verb: &str, id: &str) -> Result<(), Failure> {
-    let typed = prompt(&format!("To {verb}, type {id} again: "))?;
+/// `verb` is a regular one, such as `revoke` or `destroy`.
+fn confirm(dialog: &Dialog, verb: &str, id: &str) -> Result<(), Failure> {
+    let typed = dialog.prompt(&format!("To {verb}, type {id} again: "))?;
     if typed.split_whitespace().eq(id.split_whitespace()) {
-        Ok(())
-    } else {
-        let sentence = format!("nothing was {verb}d: the ids do not match");
-        Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
+        return Ok(());
     }
+
+    let stem = verb.trim_end_matches('e');
+    let sentence = format!("nothing was {stem}ed: the ids do not match");
+    Err(Failure::new(Reason::INVALID_ARGUMENT, sentence))
 }

@@ -66,6 +66,7 @@ mod context;
 mod critical_devices;
 #[cfg(feature = "demo")]
 mod demo;
+mod dialog;
 mod disk_lines;
 mod duration;
 mod error;

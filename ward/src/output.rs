@@ -1,4 +1,5 @@
-//! The only place that prints: data to standard output, messages to standard error.
+//! The only place that prints: data to standard output, messages to standard error. Only the
+//! questions of `dialog.rs` go to the terminal itself.
 //!
 //! When the reader of a list has closed standard output (`ward key list | head -1`), the command
 //! ends without an error. For a stream, which must arrive whole, it is one (`Stdout`).
@@ -185,16 +186,21 @@ pub(crate) fn print_note(line: impl std::fmt::Display) {
 
 /// Asks a question on standard error, and answers what was typed.
 pub(crate) fn prompt(question: &str) -> Result<String, Failure> {
-    let failed = |error| Failure::io("cannot ask for confirmation", &error);
+    prompt_on(io::stderr(), question)
+        .map_err(|error| Failure::io("cannot ask for confirmation", &error))
+}
+
+/// Asks a question on `out`, and reads the answer from standard input.
+pub(crate) fn prompt_on(mut out: impl Write, question: &str) -> io::Result<String> {
     let _pause = progress::pause();
-    let mut out = io::stderr();
-    write!(out, "{question}").map_err(failed)?;
-    out.flush().map_err(failed)?;
+    write!(out, "{question}")?;
+    out.flush()?;
+
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer).map_err(failed)?;
+    io::stdin().read_line(&mut answer)?;
     if !answer.ends_with('\n') {
         // Ctrl-D has left the cursor behind the question.
-        writeln!(out).map_err(failed)?;
+        writeln!(out)?;
     }
     Ok(answer)
 }

@@ -1,12 +1,13 @@
 //! `ward node`: runs one KMS node, as the program `kms-server` does, or removes one.
 
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use kms_server::NodeError;
 use net::identity::NodeId;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print};
@@ -22,7 +23,7 @@ pub(crate) enum NodeVerb {
 
 /// Which node.
 #[derive(Args, Debug)]
-#[group(required = true, multiple = false)]
+#[command(group = ArgGroup::new("which").required(true).args(["number", "member"]))]
 pub(crate) struct RemoveArguments {
     /// The N of node-N in `ward cluster status`.
     #[arg(value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -30,6 +31,9 @@ pub(crate) struct RemoveArguments {
     /// Its member id, `node_id` of the status, for one that has no name any more.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) member: Option<u64>,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 /// Runs a node until it is stopped.
@@ -53,6 +57,12 @@ pub(crate) async fn remove(global: &GlobalOptions, which: RemoveArguments) -> Re
             ));
         }
     };
+    if !which.yes {
+        let typed = which.number.unwrap_or(node_id).to_string();
+        let effect = "After this the node is refused permanently. Its host can only join anew.";
+        confirm_by_name("remove", &typed, effect)?;
+    }
+
     let voters = client(global)?.remove_node(NodeId(node_id)).await?;
     let removed = Removed {
         id: names.number_of(node_id),

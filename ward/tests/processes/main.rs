@@ -66,6 +66,7 @@ mod monitoring;
 mod nodes;
 mod policies;
 mod program;
+mod questions;
 mod quotas;
 mod readers;
 mod readiness;

@@ -11,6 +11,7 @@ use super::known_devices;
 use super::open::archive;
 use super::selection::warn_of_payloads;
 use crate::arguments::GlobalOptions;
+use crate::confirm::confirm_by_name;
 use crate::error::Failure;
 use crate::output::{Output, print, print_note};
 use crate::route::DeviceName;
@@ -28,6 +29,26 @@ pub(crate) struct HoldArguments {
     /// Who orders it, for the record [default: the id of the current user].
     #[arg(long, value_name = "NAME", env = "SUDO_USER")]
     pub(crate) by: Option<String>,
+}
+
+/// Whose hold ends, and why.
+#[derive(Args, Debug)]
+pub(crate) struct ReleaseArguments {
+    #[command(flatten)]
+    hold: HoldArguments,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+}
+
+/// Ends a hold. At a terminal it asks first, since the gateway then deletes what has expired.
+pub(crate) fn release(global: &GlobalOptions, arguments: ReleaseArguments) -> Result<(), Failure> {
+    if !arguments.yes {
+        let device = arguments.hold.device.as_str();
+        let effect = format!("After this, what {device} sent is deleted if it has expired.");
+        confirm_by_name("release", device, &effect)?;
+    }
+    run(global, arguments.hold, false)
 }
 
 /// Holds the device, or releases it; the gateway applies this as soon as it returns.

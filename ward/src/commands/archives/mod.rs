@@ -28,7 +28,7 @@ use clap::Subcommand;
 
 use self::arguments::{ExportArchiveArguments, ExportFormat, VerifyArchiveArguments};
 use self::get::GetArguments;
-use self::hold::HoldArguments;
+use self::hold::{HoldArguments, ReleaseArguments};
 use self::list::ListArguments;
 use self::merged::PartialArgument;
 use self::patients::PatientsArguments;
@@ -84,7 +84,7 @@ pub(crate) enum ArchiveVerb {
     /// there may hold.
     Hold(HoldArguments),
     /// Release a hold, so that the device's data can expire again.
-    Release(HoldArguments),
+    Release(ReleaseArguments),
 }
 
 impl ArchiveVerb {
@@ -115,7 +115,7 @@ pub(crate) fn run(global: &GlobalOptions, verb: ArchiveVerb) -> Result<(), Failu
         ArchiveVerb::Stats => each::run(global, stats::run),
         ArchiveVerb::Export(arguments) => export_each(global, &arguments),
         ArchiveVerb::Hold(arguments) => hold::run(global, arguments, true),
-        ArchiveVerb::Release(arguments) => hold::run(global, arguments, false),
+        ArchiveVerb::Release(arguments) => hold::release(global, arguments),
     }
 }
 

@@ -6,6 +6,7 @@ use serde::Serialize;
 use crate::arguments::GlobalOptions;
 use crate::backup_file::delete;
 use crate::client::client;
+use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
 use crate::output::{Output, print};
 
@@ -19,6 +20,9 @@ pub(crate) struct DeleteArguments {
     /// no longer wait for it.
     #[arg(long)]
     forget: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(crate) async fn run(global: &GlobalOptions, arguments: DeleteArguments) -> Result<(), Failure> {
@@ -28,6 +32,11 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: DeleteArguments) -> R
         let sentence = "the cluster lists no backup with this id: see `ward backup list`";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     };
+    if !arguments.yes && !arguments.forget {
+        let effect = format!("This deletes {}. It cannot be undone.", backup.location);
+        confirm_by_name("delete", &backup.id, &effect)?;
+    }
+
     if arguments.forget {
         client.forget_backup(&backup.id).await?
     } else {

@@ -5,9 +5,9 @@ use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::confirm::is_at_terminal;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print, print_note, prompt};
+use crate::output::{Output, print, print_note};
 
 /// Whether to switch.
 #[derive(Args, Debug)]
@@ -15,6 +15,9 @@ pub(crate) struct ArchiveFormatArguments {
     /// The format to switch to, which must be 2 [default: only show the format].
     #[arg(value_name = "FORMAT", value_parser = value_parser!(u32).range(1..=2))]
     new_format: Option<u32>,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(crate) async fn run(
@@ -30,7 +33,7 @@ pub(crate) async fn run(
     if let Some(format) = arguments.new_format {
         view.changed = format > view.archive_format;
         if view.changed {
-            confirm()?;
+            confirm(arguments.yes)?;
         }
         client.set_archive_format(format).await?;
         view.archive_format = format;
@@ -39,12 +42,16 @@ pub(crate) async fn run(
 }
 
 /// Scripts get the warning too, but are not asked.
-fn confirm() -> Result<(), Failure> {
-    print_note(
-        "warning: after the switch, a `ward`, an agent or an application's kms-client from before \
-         0.4.0 can no longer read the archives. It cannot be undone.",
-    );
-    if is_at_terminal() && prompt("If all readers are upgraded, type yes: ")?.trim() != "yes" {
+fn confirm(yes: bool) -> Result<(), Failure> {
+    let warning = "warning: after the switch, a `ward`, an agent or an application's kms-client \
+                   from before 0.4.0 can no longer read the archives. It cannot be undone.";
+    print_note(warning);
+
+    let Some(dialog) = Dialog::open().filter(|_| !yes) else {
+        return Ok(());
+    };
+    dialog.repeat(warning);
+    if dialog.prompt("If all readers are upgraded, type yes: ")? != "yes" {
         let sentence = "the archive format was not changed";
         return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
     }

@@ -7,9 +7,9 @@ use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
-use crate::confirm::is_at_terminal;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print, print_note, prompt};
+use crate::output::{Output, print};
 use crate::time::local;
 
 /// What time it is.
@@ -18,6 +18,9 @@ pub(crate) struct ConfirmTimeArguments {
     /// The present time, such as 2027-03-01T09:30:00Z [default: this host's clock].
     #[arg(value_name = "TIME", value_parser = parse_time)]
     time_ms: Option<u64>,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 /// Tells nodes, core gateways and the collector that it really is so late.
@@ -27,16 +30,16 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let client = client(global)?;
     let time_ms = arguments.time_ms.unwrap_or_else(sys::clock::wall_ms);
-    if is_at_terminal() {
+    if let Some(dialog) = Dialog::open().filter(|_| !arguments.yes) {
         for sentence in client.cluster_report().await?.postponed {
-            print_note(format_args!("postponed: {sentence}"));
+            dialog.show(format_args!("postponed: {sentence}"));
         }
-        print_note(format_args!(
+        dialog.show(format_args!(
             "After this, what is due by {} is destroyed or deleted for ever. Compare that time \
              with a clock that does not use your time server.",
             local(time_ms)
         ));
-        if prompt("To confirm it, type yes: ")?.trim() != "yes" {
+        if dialog.prompt("To confirm it, type yes: ")? != "yes" {
             let sentence = "the time was not confirmed";
             return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
         }

@@ -10,42 +10,43 @@ use serde::Serialize;
 use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
-use crate::confirm;
 use crate::containment::order::CLUSTER_WAIT;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
 use crate::known_device::with_nearest;
-use crate::notices::{print_notices, print_plain};
-use crate::output::{Output, print, print_note, prompt};
+use crate::notices::print_notices;
+use crate::output::{Output, print};
 
 /// At a terminal, prints the effect of an order. Returns whether a person must confirm it. What
 /// cannot be read quickly does not hold the order up.
 pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrder) -> bool {
-    if !confirm::is_at_terminal() || order.level < ContainLevel::Restrict {
+    let Some(dialog) = Dialog::open().filter(|_| order.level >= ContainLevel::Restrict) else {
         return false;
-    }
+    };
     let loaded = tokio::time::timeout(CLUSTER_WAIT, Box::pin(Impact::load(client, ids, order)));
     let Ok(Ok((impacts, notices))) = loaded.await else {
-        print_note("what stops and whom to call could not be read");
+        dialog.show("what stops and whom to call could not be read");
         return false;
     };
     for notice in notices {
         if notice != Notice::NoCollector {
-            print_plain(notice.to_string());
+            dialog.show(visible_value(&notice.to_string()));
         }
     }
     for impact in impacts.values() {
-        print_plain(impact.sentences.join(" "));
+        dialog.show(visible_value(&impact.sentences.join(" ")));
     }
     impacts.values().any(|impact| impact.needs_confirmation)
 }
 
 pub(super) fn confirm(ids: &[String]) -> Result<(), Failure> {
-    let ids = first_of(ids, 5);
-    let answer = prompt(&format!("Contain {}? [y/N] ", visible_value(&ids)))?;
-    match &*answer.trim().to_lowercase() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Failure::new(Reason::INTERRUPTED, "nothing was contained")),
+    let question = format!("Contain {}?", visible_value(&first_of(ids, 5)));
+    if let Some(dialog) = Dialog::open()
+        && !dialog.agrees(&question)?
+    {
+        return Err(Failure::new(Reason::INTERRUPTED, "nothing was contained"));
     }
+    Ok(())
 }
 
 /// Prints the effect of an order that is not given.

@@ -14,6 +14,7 @@ use rustls_pki_types::CertificateDer;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
+use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
@@ -38,6 +39,9 @@ pub(crate) struct DestroyArguments {
     /// Cancel a scheduled destruction. The key or version stays disabled.
     #[arg(long, conflicts_with_all = ["wait", "force"])]
     cancel: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 /// Whose destructions.
@@ -64,6 +68,10 @@ pub(super) async fn destroy(
         let version = arguments.version;
         return print(global.format(), &Cancelled { name, version });
     };
+    if !arguments.yes {
+        confirm_destruction(&name, arguments.version)?;
+    }
+
     let names = NodeNames::load(&global.data_dir)?;
     let scheduled = client.schedule_destruction(name, version, wait, arguments.force);
     let view = DestructionView::new(scheduled.await?, &names);
@@ -71,6 +79,18 @@ pub(super) async fn destroy(
         warn_if_in_service(client, &view.destruction.key_name).await;
     }
     print(global.format(), &view)
+}
+
+fn confirm_destruction(name: &str, version: Option<u32>) -> Result<(), Failure> {
+    let subject = match version {
+        Some(version) => format!("version {version} of {name}"),
+        None => name.to_owned(),
+    };
+    let effect = format!(
+        "This disables {subject} at once. After the waiting period, nobody can decrypt what it has \
+         encrypted."
+    );
+    confirm_by_name("destroy", name, &effect)
 }
 
 /// Disables a whole key, as its destruction does.

@@ -11,7 +11,8 @@ use super::old_backups::OldBackups;
 use super::rotation;
 use super::status::description;
 use crate::arguments::GlobalOptions;
-use crate::confirm::is_at_terminal;
+use crate::confirm::confirm_by_name;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::output::{Output, print, print_note};
@@ -49,6 +50,9 @@ pub(crate) struct RotationOptions {
     /// Delete the backups that a removed seal still opens, without asking.
     #[arg(long, global = true)]
     delete_backups: bool,
+    /// Do not ask anything. Backups are then deleted only with --delete-backups.
+    #[arg(long, global = true)]
+    yes: bool,
 }
 
 /// Adds a seal and proves it.
@@ -165,6 +169,10 @@ pub(super) async fn remove(
         return change.resume().await;
     }
 
+    if !options.yes {
+        let effect = format!("After this {name} opens neither the cluster nor its later backups.");
+        confirm_by_name("remove", &name, &effect)?;
+    }
     let begun = client.remove_seal(&name, force).await?;
     change.finish(begun, None, vec![name]).await
 }
@@ -220,7 +228,11 @@ struct SealChange<'a> {
 
 impl SealChange<'_> {
     fn may_delete(&self) -> bool {
-        self.options.delete_backups || (is_at_terminal() && !self.options.no_wait)
+        self.options.delete_backups || (self.dialog().is_some() && !self.options.no_wait)
+    }
+
+    fn dialog(&self) -> Option<Dialog> {
+        Dialog::open().filter(|_| !self.options.yes)
     }
 
     /// Whether an earlier run has done all but the deletion.
@@ -293,7 +305,7 @@ impl SealChange<'_> {
             )),
         }
 
-        if self.options.delete_backups || backups.confirm_deletion()? {
+        if self.options.delete_backups || backups.confirm_deletion(self.dialog())? {
             backups.delete(self.client, &self.cause).await?;
         }
         Ok(())

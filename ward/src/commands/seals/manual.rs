@@ -9,8 +9,14 @@ use crate::error::Failure;
 use crate::output::{Output, print};
 
 /// Seals the cluster. At a terminal it asks, since every other noun alone only lists its commands.
-pub(super) async fn seal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
-    confirm_seal()?;
+pub(super) async fn seal(
+    global: &GlobalOptions,
+    client: &Client,
+    yes: bool,
+) -> Result<(), Failure> {
+    if !yes {
+        confirm_seal()?;
+    }
     client.seal_cluster().await?;
     let sealed_by_hand = true;
     print(global.format(), &ManualSealView { sealed_by_hand })

@@ -20,6 +20,9 @@ use crate::error::Failure;
 pub(crate) struct SealArguments {
     #[command(subcommand)]
     verb: Option<SealVerb>,
+    /// Seal without asking for confirmation.
+    #[arg(long)]
+    yes: bool,
 }
 
 /// What to do with seals.
@@ -89,6 +92,10 @@ enum RotationSubject {
 impl SealArguments {
     /// What one argument alone does not show.
     pub(crate) fn conflict(&self) -> Option<String> {
+        if self.yes && self.verb.is_some() {
+            return Some("write --yes at the end of the command".to_owned());
+        }
+
         let (SealVerb::Add(kind)
         | SealVerb::Rotate(RotateArguments {
             subject: RotationSubject::Seal(kind),
@@ -115,7 +122,7 @@ impl From<SealKindArguments> for NewSeal {
 pub(super) async fn run(global: &GlobalOptions, arguments: SealArguments) -> Result<(), Failure> {
     let client = &client(global)?;
     match arguments.verb {
-        None => manual::seal(global, client).await,
+        None => manual::seal(global, client, arguments.yes).await,
         Some(SealVerb::Status) => status::run(global, client).await,
         Some(SealVerb::Add(kind)) => change::add(global, client, kind.into()).await,
         Some(SealVerb::Prove(arguments)) => change::prove(global, client, arguments).await,

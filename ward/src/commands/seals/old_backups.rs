@@ -9,9 +9,9 @@ use kms_client::model::Backup;
 use serde::Serialize;
 
 use crate::backup_file::{delete, warn_if_unverified};
-use crate::confirm::is_at_terminal;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
-use crate::output::{print_note, prompt};
+use crate::output::print_note;
 use crate::time::shown;
 
 /// The backups that a removed seal opens.
@@ -56,13 +56,14 @@ impl OldBackups {
     }
 
     /// Asks a person at a terminal whether to delete them.
-    pub(super) fn confirm_deletion(&self) -> Result<bool, Failure> {
-        if self.old_backups.is_empty() || self.are_the_only_ones || !is_at_terminal() {
+    pub(super) fn confirm_deletion(&self, dialog: Option<Dialog>) -> Result<bool, Failure> {
+        let can_be_deleted = !self.old_backups.is_empty() && !self.are_the_only_ones;
+        let Some(dialog) = dialog.filter(|_| can_be_deleted) else {
             return Ok(false);
-        }
-        print_note(self.list().trim_end());
-        let answer = prompt("Delete them now? [y/N] ")?;
-        Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+        };
+
+        dialog.show(self.list().trim_end());
+        dialog.agrees("Delete them now?")
     }
 
     /// Whether this operator's command `cause` has changed the seals, and has then requested an

@@ -6,7 +6,7 @@ use kms_client::reason::Reason;
 use kms_client::{Client, Error};
 
 use super::view::{DeletedView, ErasedView, SecretView};
-use crate::confirm::confirm_secret;
+use crate::confirm::confirm_by_name;
 use crate::error::Failure;
 use crate::output::{Format, print, print_note};
 
@@ -15,6 +15,7 @@ pub(super) async fn remove(
     format: Format,
     name: String,
     version: Option<u32>,
+    yes: bool,
 ) -> Result<(), Failure> {
     check_name(&name)?;
     let unreadable = match version {
@@ -25,7 +26,9 @@ pub(super) async fn remove(
         "After this {unreadable}. That can be undone for seven days, unless a node is older than \
          0.4.0."
     );
-    confirm_secret("delete", &name, &effect)?;
+    if !yes {
+        confirm_by_name("delete", &name, &effect)?;
+    }
 
     let undoable = client.remove_secret(&name, version).await?;
     if !undoable {
@@ -73,6 +76,7 @@ pub(super) async fn erase(
     format: Format,
     name: String,
     versions: Vec<u32>,
+    yes: bool,
 ) -> Result<(), Failure> {
     check_name(&name)?;
     let erased = ErasedView { name, versions };
@@ -80,7 +84,9 @@ pub(super) async fn erase(
         "This erases {}. It cannot be undone; only earlier backups have the values.",
         erased.subject()
     );
-    confirm_secret("erase", &erased.name, &effect)?;
+    if !yes {
+        confirm_by_name("erase", &erased.name, &effect)?;
+    }
 
     client.erase_secret(&erased.name, &erased.versions).await?;
     print(format, &erased)

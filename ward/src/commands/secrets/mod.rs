@@ -93,6 +93,9 @@ pub(crate) enum SecretVerb {
         /// Only this version, which is not the one in use.
         #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
         version: Option<u32>,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
     },
     /// Bring deleted or displaced versions back under their numbers.
     #[command(disable_version_flag = true)]
@@ -113,6 +116,9 @@ pub(crate) enum SecretVerb {
         /// Only this version; may be repeated.
         #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
         version: Vec<u32>,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
     },
     /// Permit somebody to read secrets, by a policy. No role may read them without one.
     Grant(grant::GrantArguments),
@@ -218,15 +224,19 @@ pub(super) async fn run(global: &GlobalOptions, verb: SecretVerb) -> Result<(), 
         SecretVerb::SetOwner { secret, owner } => {
             set_owner(&client, format, &secret.name, &owner).await
         }
-        SecretVerb::Remove { secret, version } => {
-            deletion::remove(&client, format, secret.name, version).await
-        }
+        SecretVerb::Remove {
+            secret,
+            version,
+            yes,
+        } => deletion::remove(&client, format, secret.name, version, yes).await,
         SecretVerb::Undelete { secret, version } => {
             deletion::undelete(&client, format, &secret.name, &version).await
         }
-        SecretVerb::Erase { secret, version } => {
-            deletion::erase(&client, format, secret.name, version).await
-        }
+        SecretVerb::Erase {
+            secret,
+            version,
+            yes,
+        } => deletion::erase(&client, format, secret.name, version, yes).await,
         SecretVerb::Grant(arguments) => {
             print(format, &grant::run(global, &client, arguments).await?)
         }

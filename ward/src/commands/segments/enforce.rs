@@ -12,10 +12,10 @@ use segments::{Check, Plan, Segment, load_segments, store_segment};
 use super::check::CheckView;
 use super::port;
 use super::site::{Site, TO_BE_LOADED, find, invalid, print_change, sentences};
-use crate::confirm::is_at_terminal;
 use crate::critical_devices::CriticalArguments;
+use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
-use crate::output::{Format, Output, print_note, prompt};
+use crate::output::{Format, Output, print_note};
 
 #[derive(Args, Debug)]
 pub(crate) struct EnforceArguments {
@@ -135,11 +135,10 @@ impl EnforceArguments {
     }
 
     fn confirm(&self, whom: &str) -> Result<(), Failure> {
-        if is_at_terminal() && !self.yes {
-            let answer = prompt(&format!("Enforce {} for {whom}? [y/N] ", self.name))?;
-            if !["y", "yes"].contains(&&*answer.trim().to_lowercase()) {
-                return Err(Failure::new(Reason::INTERRUPTED, "nothing was enforced"));
-            }
+        if let Some(dialog) = Dialog::open().filter(|_| !self.yes)
+            && !dialog.agrees(&format!("Enforce {} for {whom}?", self.name))?
+        {
+            return Err(Failure::new(Reason::INTERRUPTED, "nothing was enforced"));
         }
         Ok(())
     }

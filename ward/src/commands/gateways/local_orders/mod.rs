@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use self::enforcement::Change;
 use super::admin::GatewayArguments;
-use crate::confirm::confirm_secret;
+use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print};
 
@@ -84,7 +84,7 @@ pub(crate) fn isolate(
         host.describe(ids)
     );
     if !arguments.yes {
-        confirm_secret("isolate", &ids.join(" "), &effect)?;
+        confirm_by_name("isolate", &ids.join(" "), &effect)?;
     }
 
     let mut view = host.apply(&change)?;
@@ -116,7 +116,7 @@ pub(crate) fn refuse(
         host.describe(&devices)
     );
     if !arguments.yes {
-        confirm_secret("refuse", &ids.join(" "), &loss)?;
+        confirm_by_name("refuse", &ids.join(" "), &loss)?;
     }
 
     let mut view = host.apply(&change)?;
