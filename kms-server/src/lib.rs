@@ -57,6 +57,7 @@
 //! * Conflicts between routes and services: `api/routes/check.rs`
 //! * When a route is in force: `api/routes/list.rs`
 //! * The check of a reverse route: `api/routes/reverse_check.rs`
+//! * Which changes would cut off life support: `paths/`
 //! * When a containment order is complete: `containment/`
 //! * Orders for plain text in an emergency: `api/policies/plaintext.rs`
 //! * What a member of an edge group sees: `api/member_scope.rs`
@@ -94,6 +95,7 @@ mod limits;
 mod listener;
 mod lockout;
 pub mod node;
+mod paths;
 mod quota;
 #[cfg(test)]
 mod stored;

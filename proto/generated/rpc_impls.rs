@@ -274,6 +274,13 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ReportSettingsRequest {
+const PATH: &'static str = "/ward.v1.RouteService/ReportSettings";
+type Response = crate::v1::ReportSettingsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::v1::ListDocumentsRequest {
 const PATH: &'static str = "/ward.v1.DocumentService/ListDocuments";
 type Response = crate::v1::ListDocumentsResponse;
@@ -604,6 +611,13 @@ type Response = crate::admin::v1::ConfirmGatewayOffResponse;
 fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
 Some(&mut self.write)
 }
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PreviewCutOffRequest {
+const PATH: &'static str = "/ward.admin.v1.GatewayAdminService/PreviewCutOff";
+type Response = crate::admin::v1::PreviewCutOffResponse;
 fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }

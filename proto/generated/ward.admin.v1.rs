@@ -3513,12 +3513,16 @@ pub struct RevokeGatewayRequest {
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
 }
 /// The gateway is revoked.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct RevokeGatewayResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// The life support that loses its path; if the gateway was revoked before, all that has none.
+    /// Absent if the node cannot tell, and from nodes before 0.5.0.
+    #[prost(message, optional, tag = "2")]
+    pub cut_off: ::core::option::Option<super::super::v1::MissingPaths>,
 }
 /// States that every former host of a gateway is off.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3537,6 +3541,25 @@ pub struct ConfirmGatewayOffRequest {
 pub struct ConfirmGatewayOffResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Asks what a revocation or a seal would cut off.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct PreviewCutOffRequest {
+    /// The gateway that would be revoked; empty for sealing the cluster.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+}
+/// What that request would answer.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct PreviewCutOffResponse {
+    /// Absent if the node cannot tell.
+    #[prost(message, optional, tag = "1")]
+    pub cut_off: ::core::option::Option<super::super::v1::MissingPaths>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
 /// Generated client implementations.
@@ -3694,6 +3717,34 @@ pub mod gateway_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Returns the life support that RevokeGateway or SealCluster would cut off, and changes nothing.
+        /// Policies decide it as ReadRoutes.
+        pub async fn preview_cut_off(
+            &mut self,
+            request: impl tonic::IntoRequest<super::PreviewCutOffRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::PreviewCutOffResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.GatewayAdminService/PreviewCutOff",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.GatewayAdminService", "PreviewCutOff"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -3729,6 +3780,15 @@ pub mod gateway_admin_service_server {
             request: tonic::Request<super::ConfirmGatewayOffRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ConfirmGatewayOffResponse>,
+            tonic::Status,
+        >;
+        /// Returns the life support that RevokeGateway or SealCluster would cut off, and changes nothing.
+        /// Policies decide it as ReadRoutes.
+        async fn preview_cut_off(
+            &self,
+            request: tonic::Request<super::PreviewCutOffRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::PreviewCutOffResponse>,
             tonic::Status,
         >;
     }
@@ -3889,6 +3949,52 @@ pub mod gateway_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ConfirmGatewayOffSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.GatewayAdminService/PreviewCutOff" => {
+                    #[allow(non_camel_case_types)]
+                    struct PreviewCutOffSvc<T: GatewayAdminService>(pub Arc<T>);
+                    impl<
+                        T: GatewayAdminService,
+                    > tonic::server::UnaryService<super::PreviewCutOffRequest>
+                    for PreviewCutOffSvc<T> {
+                        type Response = super::PreviewCutOffResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PreviewCutOffRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as GatewayAdminService>::preview_cut_off(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = PreviewCutOffSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -7616,12 +7722,16 @@ pub struct SealClusterRequest {
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
 }
 /// The cluster is sealed.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct SealClusterResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// The life support that gateways stop serving while it stays sealed. Absent if the node cannot
+    /// tell, and from nodes before 0.5.0.
+    #[prost(message, optional, tag = "2")]
+    pub cut_off: ::core::option::Option<super::super::v1::MissingPaths>,
 }
 /// Requests that keys can be used again.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -175,6 +175,39 @@ pub struct WriteOptions {
     /// a process out. Unlike the key, it is a part of what a second operator approves.
     #[prost(bool, tag = "2")]
     pub allow_lockout: bool,
+    /// Accepts that a change of policies, services, routes or a device's gateway cuts off these
+    /// devices of declared life support. It is a part of what a second operator approves, too.
+    #[prost(string, repeated, tag = "3")]
+    pub include_devices: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Accepts that for all such devices, if they are exactly so many.
+    #[prost(uint32, tag = "4")]
+    pub include_count: u32,
+}
+/// The declared life support that something cuts off.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct MissingPaths {
+    /// By device and service.
+    #[prost(message, repeated, tag = "1")]
+    pub paths: ::prost::alloc::vec::Vec<MissingPath>,
+}
+/// A route of declared life support that has no path, or loses it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct MissingPath {
+    /// The device id.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// The route's service; empty for all routes of the device.
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
+    /// `no_edge`, `no_core`, `not_applied`, `gateway_denied`, `forbidden`, `offline_allowance` or
+    /// `archive`. Later versions may add others.
+    #[prost(string, tag = "3")]
+    pub cause: ::prost::alloc::string::String,
+    /// Route and cause, for people.
+    #[prost(string, tag = "4")]
+    pub message: ::prost::alloc::string::String,
 }
 /// The state of a key or of one of its versions.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -4839,6 +4872,9 @@ pub struct GetClusterStatusResponse {
     /// limit. Also for `addresses_only`. Absent from nodes before 0.5.0, which means 3 600.
     #[prost(uint32, optional, tag = "22")]
     pub default_offline_allowance_s: ::core::option::Option<u32>,
+    /// Present while a route of declared life support has no path. Sent as `route_counts` is.
+    #[prost(message, optional, tag = "30")]
+    pub path_fault: ::core::option::Option<Assessment>,
 }
 /// The routes, reverse routes and services of the cluster, by their state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -8598,6 +8634,59 @@ pub struct ReportRoutesResponse {
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<Applied>,
 }
+/// Reports the caller's settings.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportSettingsRequest {
+    /// Replaces its former report; at most 960 KiB.
+    #[prost(message, optional, tag = "1")]
+    pub settings: ::core::option::Option<GatewaySettings>,
+}
+/// What a gateway's own settings file says about routes.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GatewaySettings {
+    /// Of an edge: its routes and reverse routes. One may be listed once for each of its cores.
+    #[prost(message, repeated, tag = "1")]
+    pub routes: ::prost::alloc::vec::Vec<FileRoute>,
+    /// Of an edge: the cores through which it can serve routes of the cluster.
+    #[prost(string, repeated, tag = "2")]
+    pub cores: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Of a core: the routes that its services and reverse listeners are for.
+    #[prost(message, repeated, tag = "3")]
+    pub served: ::prost::alloc::vec::Vec<EntryName>,
+    /// Of a core: whether devices wait while it cannot archive, by `fail_mode` or `durable`.
+    #[prost(bool, tag = "4")]
+    pub archive_blocks: bool,
+    /// The devices for which the opposite holds.
+    #[prost(string, repeated, tag = "5")]
+    pub archive_exceptions: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A route or reverse route in an edge's settings file.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FileRoute {
+    /// The device id.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// The service's name.
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
+    /// Its protocol, such as `hl7`.
+    #[prost(string, tag = "3")]
+    pub protocol: ::prost::alloc::string::String,
+    /// The cores through which the edge serves it.
+    #[prost(string, repeated, tag = "4")]
+    pub cores: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// The report is recorded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportSettingsResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<Applied>,
+}
 /// Generated client implementations.
 pub mod route_service_client {
     #![allow(
@@ -8767,6 +8856,32 @@ pub mod route_service_client {
                 .insert(GrpcMethod::new("ward.v1.RouteService", "GetPortRules"));
             self.inner.unary(req, path, codec).await
         }
+        /// Records what the caller's own settings file says about routes, so that nodes know the paths of
+        /// life support. Policies decide it as FollowRoutes. VERSION_NEWER before state format 14.
+        pub async fn report_settings(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportSettingsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportSettingsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.RouteService/ReportSettings",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.RouteService", "ReportSettings"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -8806,6 +8921,15 @@ pub mod route_service_server {
             request: tonic::Request<super::GetPortRulesRequest>,
         ) -> std::result::Result<
             tonic::Response<super::GetPortRulesResponse>,
+            tonic::Status,
+        >;
+        /// Records what the caller's own settings file says about routes, so that nodes know the paths of
+        /// life support. Policies decide it as FollowRoutes. VERSION_NEWER before state format 14.
+        async fn report_settings(
+            &self,
+            request: tonic::Request<super::ReportSettingsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportSettingsResponse>,
             tonic::Status,
         >;
     }
@@ -9006,6 +9130,51 @@ pub mod route_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetPortRulesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.RouteService/ReportSettings" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportSettingsSvc<T: RouteService>(pub Arc<T>);
+                    impl<
+                        T: RouteService,
+                    > tonic::server::UnaryService<super::ReportSettingsRequest>
+                    for ReportSettingsSvc<T> {
+                        type Response = super::ReportSettingsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportSettingsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as RouteService>::report_settings(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportSettingsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

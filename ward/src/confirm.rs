@@ -8,6 +8,7 @@ use gateway_proxy::flow::FlowState;
 use kms_client::Client;
 
 use crate::arguments::GlobalOptions;
+use crate::cut_off::CutOff;
 use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
 
@@ -69,14 +70,15 @@ pub(crate) fn confirm_provider(issuer: &str) -> Result<(), Failure> {
     confirm(&dialog, "remove", issuer)
 }
 
-pub(crate) fn confirm_seal() -> Result<(), Failure> {
+pub(crate) async fn confirm_seal(client: &Client) -> Result<(), Failure> {
     let Some(dialog) = Dialog::open() else {
         return Ok(());
     };
     dialog.show(
-        "This stops all use of keys until `ward unseal`, and cuts devices off when their offline \
-         allowance ends. `ward seal --help` lists the commands for seals.",
+        "This stops all use of keys until `ward unseal`. Devices with an offline allowance are cut \
+         off when it ends. `ward seal --help` lists the commands for seals.",
     );
+    show_cut_off(&dialog, client, None).await;
     if dialog.prompt("To seal the cluster, type seal: ")? != "seal" {
         return Err(Failure::new(
             Reason::INVALID_ARGUMENT,
@@ -135,23 +137,32 @@ pub(crate) async fn confirm_gateway(
         .iter()
         .filter(|device| device.gateway.as_deref().is_some_and(is_only_edge));
     let of_gateway: Vec<_> = of_gateway.map(|device| &*device.id).collect();
+    // For a core, that no device is bound to it would be no good news.
     let devices = match of_gateway.len() {
-        0 => "no device is bound to it alone".to_owned(),
+        0 => String::new(),
         count => format!(
-            "no other gateway serves {count} devices: {}",
+            "; no other gateway serves {count} devices: {}",
             of_gateway.join(", ")
         ),
     };
     let flows = flows_here(&global.data_dir, id);
     dialog.show(format_args!(
-        "{id}: {}; {devices}",
+        "{id}: {}{devices}",
         connections(&flows, |_| true)
     ));
     dialog.show(
         "After this it serves no route, and its certificate is refused permanently. A box still \
          bridges its port.",
     );
+    show_cut_off(&dialog, client, Some(id)).await;
     confirm(&dialog, "revoke", id)
+}
+
+/// Of a gateway's revocation, or else of a seal.
+async fn show_cut_off(dialog: &Dialog, client: &Client, gateway_id: Option<&str>) {
+    for line in CutOff::preview(client, gateway_id).await.text().lines() {
+        dialog.show(line);
+    }
 }
 
 /// Asks before orders stop waiting for the former host of a gateway.

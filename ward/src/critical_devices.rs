@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use clap::Args;
 use common::text::{counted, first_of};
+use kms_client::Client;
 
 use crate::error::{Failure, Reason};
 
@@ -22,6 +23,12 @@ pub(crate) struct CriticalArguments {
 impl CriticalArguments {
     pub(crate) fn named(&self) -> &[String] {
         &self.include
+    }
+
+    /// The client with which to make a change that the nodes guard.
+    pub(crate) fn apply(&self, client: &Client) -> Client {
+        let count = self.include_count.and_then(|it| u32::try_from(it).ok());
+        client.including(&self.include, count)
     }
 
     /// Those of the `critical` devices that were not included, each once and by id. Fails for a
@@ -54,6 +61,25 @@ impl CriticalArguments {
                 Ok(critical.iter().copied().filter(is_left_out).collect())
             }
         }
+    }
+}
+
+// For the commands that the nodes refuse if life support would lose its path (ADR 0109). No doc
+// comment: clap would take it as the help of the command.
+#[derive(Args, Debug, Default)]
+pub(crate) struct IncludeOption {
+    /// Do it even if it cuts off this device of life support; may be repeated.
+    #[arg(long, value_name = "DEVICE")]
+    include: Vec<String>,
+    /// The same for all such devices; N is their number.
+    #[arg(long, value_name = "N", conflicts_with = "include")]
+    include_count: Option<u32>,
+}
+
+impl IncludeOption {
+    /// The client with which to make the change.
+    pub(crate) fn apply(&self, client: &Client) -> Client {
+        client.including(&self.include, self.include_count)
     }
 }
 

@@ -1,25 +1,52 @@
 //! `ward cluster revoke-gateway` and `confirm-gateway-off`.
 
 use clap::Args;
+use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::confirm;
+use crate::cut_off::CutOff;
 use crate::error::Failure;
-use crate::output::print_note;
+use crate::output::{Output, print, print_note};
 
 pub(crate) async fn run(
     global: &GlobalOptions,
     arguments: &RevokeGatewayArguments,
 ) -> Result<(), Failure> {
+    let view = RevokedView {
+        cut_off: revoke(global, arguments).await?,
+        gateway_id: arguments.id.clone(),
+    };
+    print(global.format(), &view)
+}
+
+/// Revokes a gateway, and returns the life support that this cuts off.
+pub(crate) async fn revoke(
+    global: &GlobalOptions,
+    arguments: &RevokeGatewayArguments,
+) -> Result<CutOff, Failure> {
     let client = client(global)?;
     let gateway_id = &arguments.id;
     if !arguments.yes {
         confirm::confirm_gateway(global, &client, gateway_id).await?;
     }
-    client.revoke_gateway(gateway_id).await?;
+
+    let missing = client.revoke_gateway_with_paths(gateway_id).await?;
     print_note(success_message(gateway_id));
-    Ok(())
+    Ok(CutOff::new(missing))
+}
+
+#[derive(Serialize)]
+struct RevokedView {
+    gateway_id: String,
+    cut_off: CutOff,
+}
+
+impl Output for RevokedView {
+    fn text(&self) -> String {
+        self.cut_off.text()
+    }
 }
 
 /// Ends the wait of orders for the former host of a gateway.

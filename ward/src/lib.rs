@@ -64,6 +64,7 @@ mod confirm;
 mod containment;
 mod context;
 mod critical_devices;
+mod cut_off;
 #[cfg(feature = "demo")]
 mod demo;
 mod dialog;

@@ -31,6 +31,12 @@ pub async fn describe(
     if values.iter().any(|(path, _)| path == "write.allow_lockout") {
         effects.push(LOCKOUT_ALLOWED.to_owned());
     }
+    if values
+        .iter()
+        .any(|(path, _)| path.starts_with("write.include_"))
+    {
+        effects.push(CUT_OFF_INCLUDED.to_owned());
+    }
     if let Some(changes) = shown.route_changes() {
         effects.extend(changes.services.iter().map(sentence::of_service));
         effects.extend(route_effects::read(client, &changes).await);
@@ -50,6 +56,9 @@ pub async fn describe(
 
 const LOCKOUT_ALLOWED: &str = "its requester accepts a lockout: afterwards a process may not \
                                start, or only a restore may give access to the cluster";
+
+const CUT_OFF_INCLUDED: &str = "its requester accepts that it cuts off life support: the devices \
+                                that it includes";
 
 /// Among a request's effects, the sentence that says that nobody can complete it any more.
 #[must_use]

@@ -132,6 +132,7 @@ impl ClientBuilder {
             inner: Arc::new(inner),
             backup_warning: Arc::default(),
             allows_lockout: false,
+            included: Arc::default(),
         })
     }
 }

@@ -74,6 +74,8 @@ impl Client {
         let mut request = self.inner.with_options(request)?;
         if let Some(Some(write)) = request.write_options() {
             write.allow_lockout = self.allows_lockout;
+            write.include_devices.clone_from(&self.included.device_ids);
+            write.include_count = self.included.count;
         }
         let request = request.encode_to_vec();
 
@@ -123,7 +125,7 @@ impl Inner {
         if let Some(write) = request.write_options() {
             *write = Some(v1::WriteOptions {
                 idempotency_key: random_key()?.to_vec().into(),
-                allow_lockout: false,
+                ..v1::WriteOptions::default()
             });
         }
         if let Some(read) = request.read_options() {

@@ -35,6 +35,7 @@ mod logins;
 mod nodes;
 mod offline_allowance;
 mod pace;
+mod paths;
 mod policies;
 mod ports;
 mod quotas;
@@ -95,6 +96,14 @@ pub struct Client {
     inner: Arc<Inner>,
     backup_warning: Arc<Mutex<Option<BackupWarning>>>,
     allows_lockout: bool,
+    included: Arc<Included>,
+}
+
+/// The life support that a client's changes may cut off.
+#[derive(Default)]
+struct Included {
+    device_ids: Vec<String>,
+    count: u32,
 }
 
 struct Inner {

@@ -36,6 +36,7 @@ impl Client {
             inner: Arc::clone(&self.inner),
             backup_warning: Arc::default(),
             allows_lockout: self.allows_lockout,
+            included: Arc::clone(&self.included),
         }
     }
 

@@ -216,7 +216,7 @@ mod tests {
             key: None,
             write: Some(ward_proto::v1::WriteOptions {
                 idempotency_key: key.into(),
-                allow_lockout: false,
+                ..ward_proto::v1::WriteOptions::default()
             }),
         };
         let [one, other] = [with(b"1"), with(b"2")].map(|request| ApprovalDraft::of(&request));

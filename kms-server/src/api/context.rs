@@ -68,9 +68,9 @@ pub(crate) struct NodeContext {
     pub(crate) one_machine: bool,
     /// Locked while a change of routes is decided and proposed.
     pub(crate) route_changes: tokio::sync::Mutex<()>,
-    /// Locked while a change of access is judged and proposed. True if the last one may be in the
+    /// Locked while a guarded change is judged and proposed. True if the last one may be in the
     /// log without being applied yet.
-    pub(crate) access_changes: tokio::sync::Mutex<bool>,
+    pub(crate) guarded_changes: tokio::sync::Mutex<bool>,
     pub(crate) secret_changes: SecretLocks,
     pub(crate) policies: policy::Engine,
     /// The recent uses at this node by identities with a quota.

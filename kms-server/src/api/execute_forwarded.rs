@@ -10,7 +10,7 @@ use crate::api::cluster::announce_gateway;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedCaller, ForwardedResult, ForwardedWrite};
-use crate::api::gateways::{anchor, containment, local_orders, orders, runs};
+use crate::api::gateways::{anchor, containment, local_orders, orders, runs, settings};
 use crate::api::identities::{issue, join, stored_certificate};
 use crate::api::logins::login;
 use crate::api::request::RequestContext;
@@ -28,10 +28,7 @@ async fn call_handler(
     node: &Arc<NodeContext>,
     write: ForwardedWrite,
 ) -> Result<(ForwardedResult, u64), ApiError> {
-    let call = |caller: ForwardedCaller| -> Result<RequestContext, ApiError> {
-        let verified = caller.verified()?;
-        Ok(RequestContext::on_behalf(node, verified, caller.peer))
-    };
+    let call = |caller: ForwardedCaller| on_behalf(node, &caller);
     match write {
         ForwardedWrite::IssueCertificate(caller, request) => {
             let (certificate, index) = issue::on_leader(&call(caller)?, &request).await?;
@@ -82,6 +79,9 @@ async fn call_handler(
         ForwardedWrite::ReportRouteProgress(caller, report, progress) => {
             reported(follow::on_leader(&call(caller)?, report, Some(progress)).await)
         }
+        ForwardedWrite::ReportSettings(caller, command) => {
+            reported(settings::on_leader(&call(caller)?, command).await)
+        }
         ForwardedWrite::AnchorArchive(caller, ledger) => {
             reported(anchor::on_leader(&call(caller)?, ledger).await)
         }
@@ -91,4 +91,12 @@ async fn call_handler(
 /// The result of a write that returns only its index.
 fn reported(index: Result<u64, ApiError>) -> Result<(ForwardedResult, u64), ApiError> {
     Ok((ForwardedResult::Reported, index?))
+}
+
+fn on_behalf(
+    node: &Arc<NodeContext>,
+    caller: &ForwardedCaller,
+) -> Result<RequestContext, ApiError> {
+    let verified = caller.verified()?;
+    Ok(RequestContext::on_behalf(node, verified, caller.peer))
 }

@@ -9,7 +9,7 @@ use crate::api::caller::Caller;
 use crate::api::error::ApiError;
 use crate::state::commands::{
     AdoptOrders, AnchorArchive, Login, RecordLocalOrders, RecordRun, RecordStoredCertificate,
-    ReportArchive,
+    ReportArchive, ReportSettings,
 };
 use crate::state::{
     Addresses, GatewayRole, NodeId, OperatorRoles, RouteProgressRecord, RouteReportRecord, SpkiHash,
@@ -36,6 +36,7 @@ pub(crate) enum ForwardedWrite {
     /// With the id of the run.
     AcknowledgeByRun(ForwardedCaller, Acknowledgement, u64),
     ReportLocalOrders(ForwardedCaller, RecordLocalOrders),
+    ReportSettings(ForwardedCaller, ReportSettings),
 }
 
 #[derive(Serialize, Deserialize)]

@@ -7,8 +7,8 @@ use envelope::secret::SecretBytes;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::policy::{CapacityError, PolicyError, PolicySet, PolicyText, check_capacity};
-use crate::state::RecordPath;
+use crate::policy::{CapacityError, Engine, PolicyError, PolicySet, PolicyText, check_capacity};
+use crate::state::{Index, RecordPath};
 
 /// Loads the state's policies if their epoch is not the engine's, or one of them has ended. Usually
 /// this compares a few numbers.
@@ -70,6 +70,34 @@ pub(crate) fn try_policy(node: &NodeContext, id: &str, text: &str) -> Result<Pol
     node.policies.with_current(set).map_err(PutError::Refused)
 }
 
+/// The policies of the state `after`, in which the one named `id` was written or deleted.
+///
+/// # Errors
+/// As [`try_policy`].
+pub(crate) fn policies_after(
+    node: &NodeContext,
+    after: &Index,
+    id: &str,
+) -> Result<Engine, ApiError> {
+    let set = match after.policy(id) {
+        Some(written) => {
+            let path = RecordPath::policy(id);
+            let opened = node.crypto.open_record(&path, &written.sealed)?;
+            try_policy(node, id, &String::from_utf8_lossy(opened.expose()))?
+        }
+        None => try_policy(node, id, "")?,
+    };
+
+    let now_ms = node.replica.now_ms();
+    Ok(Engine::new(set.with_ends(&ends_ms(after), now_ms)))
+}
+
+/// Of all policies that have an end, by name.
+fn ends_ms(index: &Index) -> BTreeMap<String, u64> {
+    let ends = index.ended_policies(u64::MAX);
+    ends.map(|(ms, name)| (name.to_owned(), ms)).collect()
+}
+
 /// The stored policies at one time.
 struct StoredPolicies {
     epoch: u64,
@@ -86,9 +114,7 @@ fn open(node: &NodeContext) -> Result<StoredPolicies, ApiError> {
             .policies()
             .map(|policy| (policy.policy_id.clone(), policy.sealed.clone()))
             .collect();
-        let ends = index.ended_policies(u64::MAX);
-        let ends_ms: BTreeMap<_, _> = ends.map(|(ms, name)| (name.to_owned(), ms)).collect();
-        (index.counters().policy_epoch, sealed, ends_ms)
+        (index.counters().policy_epoch, sealed, ends_ms(index))
     });
     let now_ms = node.replica.now_ms();
     sealed.retain(|(name, _)| ends_ms.get(name).is_none_or(|ends_ms| now_ms < *ends_ms));

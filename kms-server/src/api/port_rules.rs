@@ -10,7 +10,7 @@ use ward_proto::v1::{GetPortRulesRequest, GetPortRulesResponse};
 use crate::api::caller::Caller;
 use crate::api::context::NodeContext;
 use crate::api::convert;
-use crate::api::devices::criticality;
+use crate::api::criticality;
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::api::rewraps::report::authorize_gateway;

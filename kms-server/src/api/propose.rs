@@ -11,7 +11,8 @@ use crate::api::approval_draft::{
 use crate::api::backup_guard;
 use crate::api::crypto::charge_quota;
 use crate::api::error::ApiError;
-use crate::api::lockout_guard::GuardedWrite;
+use crate::api::guarded_write::GuardedWrite;
+use crate::api::path_guard::Included;
 use crate::api::request::RequestContext;
 use crate::audit::AuditRecord;
 use crate::limits::CONFLICT_RETRIES_MAX;
@@ -28,6 +29,7 @@ pub(crate) struct WriteIntent {
     /// Whether it is refused while the audit log cannot be written.
     needs_audit: bool,
     allows_lockout: bool,
+    included: Included,
 }
 
 impl WriteIntent {
@@ -46,11 +48,13 @@ impl WriteIntent {
             .unwrap_or_default();
         let draft = Some(ApprovalDraft::of(request));
         let allows_lockout = write.is_some_and(|write| write.allow_lockout);
+        let included = Included::of(write);
         if key.is_empty() {
             return Ok(Self {
                 idempotency: None,
                 draft,
                 allows_lockout,
+                included,
                 needs_audit: true,
             });
         }
@@ -68,6 +72,7 @@ impl WriteIntent {
             idempotency: Some(Idempotency::new(&caller, key, request_sha256)),
             draft,
             allows_lockout,
+            included,
             needs_audit: true,
         })
     }
@@ -78,6 +83,7 @@ impl WriteIntent {
             idempotency: None,
             draft: None,
             allows_lockout: false,
+            included: Included::default(),
             needs_audit: true,
         }
     }
@@ -88,6 +94,7 @@ impl WriteIntent {
             idempotency: None,
             draft: Some(ApprovalDraft::of(request)),
             allows_lockout: false,
+            included: Included::default(),
             needs_audit: true,
         }
     }
@@ -117,6 +124,7 @@ impl WriteIntent {
             },
             action: authorized.action(),
             allows_lockout: self.allows_lockout,
+            included: self.included.clone(),
         }
     }
 
@@ -240,6 +248,9 @@ pub(crate) async fn propose_recorded(
 ) -> Result<Applied, ApiError> {
     if intent.allows_lockout {
         add_note(record, "lockout=allowed".to_owned());
+    }
+    if let Some(note) = intent.included.note() {
+        add_note(record, note);
     }
 
     // Boxed, so that the compiler checks this large future once, and not for each verb.

@@ -116,10 +116,10 @@ macro_rules! approvable {
 
             fn without_idempotency_key(&self) -> Vec<u8> {
                 let mut request = self.clone();
-                request.write.take_if(|write| !write.allow_lockout);
                 if let Some(write) = &mut request.write {
                     write.idempotency_key.clear();
                 }
+                request.write.take_if(|write| write.encoded_len() == 0);
                 request.encode_to_vec()
             }
         }

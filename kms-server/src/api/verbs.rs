@@ -80,6 +80,7 @@ services! {
         GetRouteTableRequest: Read = routes::follow::table;
         ReportRoutesRequest: Forward = routes::follow::report;
         GetPortRulesRequest: Read = port_rules::get;
+        ReportSettingsRequest: Forward = gateways::settings::report;
     }
 
     v1::document_service_server, Unsealed, REQUEST_BYTES_MAX {
@@ -141,6 +142,7 @@ services! {
     admin::gateway_admin_service_server, Leader, REQUEST_BYTES_MAX {
         RevokeGatewayRequest: Write = gateways::revoke::revoke;
         ConfirmGatewayOffRequest: Write = gateways::revoke::confirm_off;
+        PreviewCutOffRequest: Read = gateways::revoke::preview;
     }
 
     admin::token_admin_service_server, Leader, REQUEST_BYTES_MAX {
@@ -339,7 +341,8 @@ impl Verb {
             // Whatever made the operator seal must be removable before keys are used again.
             || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
                 "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy", "ListIdentities",
-                "RevokeIdentity", "DeleteLoginProvider", "Logout"].contains(&self.name)
+                "RevokeIdentity", "DeleteLoginProvider", "Logout", "PreviewCutOff"]
+                .contains(&self.name)
     }
 
     /// Whether a caller whose certificate has expired may use it.
@@ -400,7 +403,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 139);
+        assert_eq!(paths.len(), 141);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

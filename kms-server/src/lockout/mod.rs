@@ -1,5 +1,5 @@
 //! The guard for access: who can act and approve, and which processes could start, before and after
-//! a change (ADR 0094). It has no I/O and no clock. `api/lockout_guard.rs` calls it for writes, and
+//! a change (ADR 0094). It has no I/O and no clock. `api/guarded_write.rs` calls it for writes, and
 //! `api/cluster/security.rs` for the status.
 
 mod access;

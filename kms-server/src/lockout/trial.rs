@@ -1,7 +1,5 @@
 //! Tries a proposal with the state machine's own `apply`, on a copy of the records about access.
 
-use std::mem::discriminant;
-
 use envelope::fingerprint::KeyFingerprint;
 
 use crate::state::commands::{Command, ConsumeJoinToken};
@@ -48,7 +46,7 @@ impl Trial {
 /// A copy of what [`Access`](super::Access) reads, so that policies are evaluated without the lock
 /// of the state. Its size does not depend on the number of keys and devices.
 pub(crate) fn access_records(index: &Index) -> Index {
-    let firsts = [
+    index.sections(&[
         RecordId::Counters,
         RecordId::Cluster,
         RecordId::Identity(Role::Node, String::new()),
@@ -70,31 +68,7 @@ pub(crate) fn access_records(index: &Index) -> Index {
         RecordId::PersonLink(String::new()),
         RecordId::StoredCertificates(Role::Operator, String::new()),
         RecordId::CancelledSteps,
-    ];
-
-    let mut records = Vec::new();
-    for first in &firsts {
-        let own = index.get(first).map(|record| (first, record));
-        let following = index.range_after(Some(first)).take_while(|(id, _)| {
-            discriminant(*id) == discriminant(first) && role_of(id) == role_of(first)
-        });
-
-        let section = own.into_iter().chain(following);
-        records.extend(section.map(|(id, record)| (id.clone(), record.clone())));
-    }
-    Index::of_ordered(records)
-}
-
-/// For the kinds of record that devices have too.
-fn role_of(id: &RecordId) -> Option<Role> {
-    if let RecordId::Identity(role, _)
-    | RecordId::Renewals(role, _)
-    | RecordId::StoredCertificates(role, _) = id
-    {
-        Some(*role)
-    } else {
-        None
-    }
+    ])
 }
 
 /// The id of an unused token for an operator, and a join with it.

@@ -97,7 +97,7 @@ pub(super) async fn assemble(
         destruction_wait_min_s: config.destruction_wait_min_s,
         one_machine: config.one_machine,
         route_changes: tokio::sync::Mutex::default(),
-        access_changes: tokio::sync::Mutex::default(),
+        guarded_changes: tokio::sync::Mutex::default(),
         secret_changes: SecretLocks::default(),
         policies: policy::Engine::built_in().map_err(NodeError::Policy)?,
         quotas: Quotas::default(),

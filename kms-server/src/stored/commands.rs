@@ -21,6 +21,7 @@ fn commands_keep_their_bytes() {
     commands.extend(super::recovery::commands());
     commands.extend(super::authorities::commands());
     commands.extend(super::groups::commands());
+    commands.extend(super::paths::commands());
     commands.extend(super::runs::commands());
     commands.extend(super::offline::commands());
     commands.push(Command::RecordLocalOrders(super::local_orders::report()));

@@ -48,6 +48,7 @@ fn handed_writes_keep_their_bytes() {
         ForwardedWrite::ReportStoredCertificate(caller(), super::authorities::report()),
         ForwardedWrite::AcknowledgeContainment(caller(), acknowledgement()),
         ForwardedWrite::AcknowledgeByRun(caller(), acknowledgement(), 2),
+        ForwardedWrite::ReportSettings(caller(), super::paths::report()),
         ForwardedWrite::ReportRun(caller(), super::runs::report()),
         ForwardedWrite::ReportLocalOrders(caller(), super::local_orders::report()),
         ForwardedWrite::ReportArchive(caller(), Report(report())),

@@ -19,6 +19,7 @@ mod local_orders;
 mod logins;
 mod offline;
 mod operator_keys;
+mod paths;
 mod raft;
 mod records;
 mod recovery;

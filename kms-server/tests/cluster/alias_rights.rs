@@ -140,7 +140,7 @@ async fn a_repeated_put_returns_the_first_result() {
     let write = |number: u8| {
         Some(WriteOptions {
             idempotency_key: vec![number; 16].into(),
-            allow_lockout: false,
+            ..WriteOptions::default()
         })
     };
     let put = PutAliasRequest {

@@ -168,7 +168,7 @@ async fn a_repeated_write_returns_its_first_version() {
         expected_version: Some(0),
         write: Some(WriteOptions {
             idempotency_key: vec![7; 16].into(),
-            allow_lockout: false,
+            ..WriteOptions::default()
         }),
         ..Default::default()
     };

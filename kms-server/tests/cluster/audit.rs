@@ -83,7 +83,7 @@ async fn a_repeated_write_names_the_key_that_the_first_one_made() {
         name: "billing".to_owned(),
         write: Some(WriteOptions {
             idempotency_key: vec![7; 16].into(),
-            allow_lockout: false,
+            ..WriteOptions::default()
         }),
     };
     for _ in 0..2 {

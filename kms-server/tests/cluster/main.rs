@@ -38,6 +38,7 @@ mod login_provider;
 mod logins;
 mod matrix;
 mod one_node;
+mod paths;
 mod quotas;
 mod reasons;
 mod recovery;

@@ -153,6 +153,7 @@ impl AreaResults {
             Subject::ManualSeal | Subject::AutomaticSeals => (Area::Seals, Owner::Cluster),
             Subject::NodeSeal(id) => (Area::Seals, Owner::Node(*id)),
             Subject::Group(id) | Subject::Gateway(id) => (Area::Gateways, Owner::Named(id.clone())),
+            Subject::Paths => (Area::Routes, Owner::Cluster),
             Subject::NodeBackups(id) => (Area::Backups, Owner::Node(*id)),
             // Without a target there is nowhere to search for another generation.
             Subject::Generation if !has_schedule && verdict.is_healthy().is_none() => return,

@@ -40,7 +40,11 @@ pub(super) fn assess(status: &GetClusterStatusResponse) -> Vec<(Subject, Verdict
         (Subject::Group(group.name.clone()), verdict)
     });
 
-    gateways.chain(unannounced).chain(groups).collect()
+    let paths = status.path_fault.clone();
+    let paths = paths.map(|fault| (Subject::Paths, Status::from(fault).into()));
+
+    let all = gateways.chain(unannounced).chain(groups).chain(paths);
+    all.collect()
 }
 
 /// Whether a gateway is known to run, with or without faults: it has a lease, and neither starts

@@ -16,6 +16,8 @@ pub enum Subject {
     /// An edge group. Only with a problem.
     Group(String),
     Gateway(String),
+    /// The paths of life support. Only with a problem.
+    Paths,
     /// The disks of a process. Those of an edge only while they lack space.
     Disks(DiskOwner),
     /// What the verified backups cover.

@@ -264,7 +264,7 @@ pub(crate) enum Verb {
     /// Manage the seals of the root key; alone: stop all use of keys.
     ///
     /// `ward seal` alone is for emergencies. It stops all use of keys on all nodes, also across
-    /// restarts, until `ward unseal`. Gateways follow their fail mode meanwhile.
+    /// restarts, until `ward unseal`. It names the life support that this cuts off.
     Seal(SealArguments),
     /// Undo `ward seal`, or enter a share for sealed nodes.
     Unseal(UnsealArguments),

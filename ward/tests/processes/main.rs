@@ -64,6 +64,7 @@ mod memory;
 mod mistyped;
 mod monitoring;
 mod nodes;
+mod paths;
 mod policies;
 mod program;
 mod questions;

@@ -139,7 +139,8 @@ fn ctrl_c_clears_the_share_and_restores_the_terminal() {
 fn sealing_by_hand_stops_keys_until_it_is_undone() {
     let mut nodes = Nodes::of(1);
     nodes.json(&["key", "create", "k"]);
-    assert_eq!(nodes.json(&["seal"]), json!({"sealed_by_hand": true}));
+    let sealed = json!({"sealed_by_hand": true, "cut_off": []});
+    assert_eq!(nodes.json(&["seal"]), sealed);
     nodes.stop(1);
     nodes.start_sealed(1);
     let status = nodes.ward(&["cluster", "status"]);

@@ -95,6 +95,7 @@ impl System {
                 Subject::Node(id) => (&mut system.nodes, format!("node-{id}")),
                 Subject::Deletions => (&mut system.nodes, "Deletions".to_owned()),
                 Subject::Group(id) | Subject::Gateway(id) => (&mut system.gateways, id.clone()),
+                Subject::Paths => (&mut system.gateways, "Life support".to_owned()),
                 Subject::Disks(DiskOwner::Node(id)) => (&mut system.disks, format!("node-{id}")),
                 Subject::Disks(DiskOwner::Gateway(id)) => (&mut system.disks, id.clone()),
                 Subject::Backups => (&mut system.backups, String::new()),

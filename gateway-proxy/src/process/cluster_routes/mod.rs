@@ -12,6 +12,7 @@ mod host;
 mod lookups;
 mod outdated;
 mod report;
+mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -19,6 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::generation::Generation;
+use kms_client::model::GatewaySettings;
 use routes::{EntryError, EntryName, ReverseRoute, RouteProgress, RouteUpdate};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::sync::watch;
@@ -28,6 +30,7 @@ use self::handover::Handovers;
 use self::host::{HostChecks, UsableTls};
 use self::lookups::{FoundAddresses, Lookups};
 pub(super) use self::report::{Outcome, report_loop};
+pub(super) use self::settings::settings_loop;
 use super::health::Health;
 use super::listeners::NewListeners;
 use crate::admission::DeviceTable;
@@ -75,12 +78,15 @@ pub(super) struct ClusterRoutes {
     required_rules: Arc<RequiredRules>,
     /// When they last changed, on `CLOCK_BOOTTIME`.
     required_since: Duration,
+    /// What the file says that the entries in force were added to.
+    settings: Arc<GatewaySettings>,
     outcome: watch::Sender<Arc<Outcome>>,
 }
 
 /// What would be in force. Its new listeners are bound already.
 pub(super) struct RoutePlan {
     merged: Merged,
+    settings: GatewaySettings,
     bounds: Option<Arc<Bounds>>,
     usable_tls: UsableTls,
     listeners: InheritedListeners,
@@ -108,6 +114,7 @@ impl ClusterRoutes {
             end_flows: BTreeSet::new(),
             required_rules: Arc::default(),
             required_since: Duration::ZERO,
+            settings: Arc::default(),
             outcome: watch::Sender::default(),
         }
     }
@@ -176,6 +183,7 @@ impl ClusterRoutes {
         let (listeners, usable_tls) = host.finish();
         RoutePlan {
             merged,
+            settings: settings::of(file),
             bounds,
             usable_tls,
             listeners,
@@ -205,6 +213,7 @@ impl ClusterRoutes {
             self.required_since = sys::clock::boottime();
         }
         self.current.in_force = plan.merged.in_force;
+        self.settings = Arc::new(plan.settings);
         self.bounds = plan.bounds;
         self.usable_tls = plan.usable_tls;
         self.set_refusals(plan.merged.refusals);
@@ -253,6 +262,7 @@ impl ClusterRoutes {
             progress,
             required_rules: Arc::clone(&self.required_rules),
             required_since: self.required_since,
+            settings: Arc::clone(&self.settings),
         };
         health.set_unrouted(outcome.unrouted());
         // Earlier versions saved no generation.

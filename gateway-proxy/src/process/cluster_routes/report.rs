@@ -8,6 +8,7 @@ use common::generation::Generation;
 use common::ids::DeviceId;
 use common::released_text::route_errors::RouteFault;
 use kms_client::Client;
+use kms_client::model::GatewaySettings;
 use routes::{EntryError, EntryName, RouteProgress, RouteReport};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -34,6 +35,8 @@ pub(in crate::process) struct Outcome {
     pub(super) required_rules: Arc<RequiredRules>,
     /// When they last changed, on `CLOCK_BOOTTIME`.
     pub(super) required_since: Duration,
+    /// What the settings file says, which is reported apart.
+    pub(super) settings: Arc<GatewaySettings>,
 }
 
 /// Routes in force whose devices cannot connect yet, and why.

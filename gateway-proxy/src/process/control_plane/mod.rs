@@ -40,7 +40,9 @@ pub(super) use self::local_orders::LocalOrderFollower;
 use self::reports::Reports;
 pub(super) use self::reports::SharedStatus;
 use self::retention_reports::HoldSource;
-use super::cluster_routes::{Outcome, RouteEvent, follow_loop, report_loop, retry_loop};
+use super::cluster_routes::{
+    Outcome, RouteEvent, follow_loop, report_loop, retry_loop, settings_loop,
+};
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
 use super::{internal, lease_ahead, spawn_owned};
@@ -255,12 +257,13 @@ impl ControlPlane {
             state_dir.to_owned(),
             events.clone(),
         );
+        let settings = settings_loop(self.client.clone(), outcome.clone());
         let report = report_loop(self.client.clone(), self.health().clone(), outcome);
         let mut announced = self.announced.subscribe();
         let follow = async move {
             // Only a known gateway has routes. When the sender is dropped, so is this gateway.
             drop(announced.wait_for(|announced| *announced).await);
-            follow.await;
+            tokio::join!(follow, settings);
         };
         self.answers.extend([
             spawn_owned("routes", follow),

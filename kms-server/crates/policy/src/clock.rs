@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cedar_policy::{ActionConstraint, EntityUid, Policy};
 use common::time::{DAY_MS, HOUR_MS, MINUTE_MS, parse_rfc3339};
+use routes::flow_policy::CONNECT;
 use serde_json::Value;
 
 use super::{Action, PolicySet};
@@ -16,39 +17,54 @@ impl PolicySet {
         let files = self.files.iter().filter(|file| file.relevance.clock);
         let policies = files.flat_map(|file| file.policies.policies());
 
-        let mut times = BTreeSet::new();
-        let mut times_of_day = BTreeSet::new();
-        for policy in policies.filter(|policy| concerns(policy, actions)) {
-            let mut literals = Literals::default();
-            literals.read(&policy.to_json().unwrap_or_default());
-            let offsets = literals.offsets();
+        let names: Vec<_> = actions.iter().map(|action| action.name()).collect();
+        boundaries(policies.filter(|policy| concerns(policy, &names)), now_ms)
+    }
 
-            for date in &literals.dates {
-                times.extend(offsets.iter().map(|ms| date.saturating_add(*ms)));
-                times.extend(offsets.iter().map(|ms| date.saturating_sub(*ms)));
-            }
-            if literals.is_daily {
-                times_of_day.extend(offsets.iter().map(|ms| ms % DAY_MS));
-                times_of_day.extend(offsets.iter().map(|ms| DAY_MS - ms % DAY_MS));
-            }
-        }
-        times.retain(|ms| (now_ms..LAST_MS).contains(ms));
+    /// The same for the flows of devices, with the ends of their policies.
+    #[must_use]
+    pub fn flow_boundaries(&self, now_ms: u64) -> BTreeSet<u64> {
+        let parsed = self.flows.iter().filter_map(|text| text.parse().ok());
+        let policies: Vec<Policy> = parsed.collect();
 
-        let starts = times.iter().copied().take(TIMES_MAX).chain([now_ms]);
-        let days: BTreeSet<u64> = starts.map(|ms| ms / DAY_MS).collect();
-        for day in days.into_iter().flat_map(|day| [day, day + 1]) {
-            times.extend(times_of_day.iter().map(|ms| day * DAY_MS + ms));
-        }
-
-        // A decision is cached for a second, and a strict comparison changes in the next one.
-        let seconds = times.into_iter().map(|ms| ms - ms % SECOND_MS);
-        let both = seconds.flat_map(|ms| [ms, ms + SECOND_MS]);
-        both.filter(|ms| *ms > now_ms).take(TIMES_MAX).collect()
+        let of_flows = policies.iter().filter(|it| concerns(it, &[CONNECT]));
+        boundaries(of_flows, now_ms)
     }
 }
 
-fn concerns(policy: &Policy, actions: &[Action]) -> bool {
-    let is_listed = |uid: &EntityUid| actions.iter().any(|it| it.name() == uid.id().unescaped());
+fn boundaries<'a>(policies: impl Iterator<Item = &'a Policy>, now_ms: u64) -> BTreeSet<u64> {
+    let mut times = BTreeSet::new();
+    let mut times_of_day = BTreeSet::new();
+    for policy in policies {
+        let mut literals = Literals::default();
+        literals.read(&policy.to_json().unwrap_or_default());
+        let offsets = literals.offsets();
+
+        for date in &literals.dates {
+            times.extend(offsets.iter().map(|ms| date.saturating_add(*ms)));
+            times.extend(offsets.iter().map(|ms| date.saturating_sub(*ms)));
+        }
+        if literals.is_daily {
+            times_of_day.extend(offsets.iter().map(|ms| ms % DAY_MS));
+            times_of_day.extend(offsets.iter().map(|ms| DAY_MS - ms % DAY_MS));
+        }
+    }
+    times.retain(|ms| (now_ms..LAST_MS).contains(ms));
+
+    let starts = times.iter().copied().take(TIMES_MAX).chain([now_ms]);
+    let days: BTreeSet<u64> = starts.map(|ms| ms / DAY_MS).collect();
+    for day in days.into_iter().flat_map(|day| [day, day + 1]) {
+        times.extend(times_of_day.iter().map(|ms| day * DAY_MS + ms));
+    }
+
+    // A decision is cached for a second, and a strict comparison changes in the next one.
+    let seconds = times.into_iter().map(|ms| ms - ms % SECOND_MS);
+    let both = seconds.flat_map(|ms| [ms, ms + SECOND_MS]);
+    both.filter(|ms| *ms > now_ms).take(TIMES_MAX).collect()
+}
+
+fn concerns(policy: &Policy, actions: &[&str]) -> bool {
+    let is_listed = |uid: &EntityUid| actions.contains(&uid.id().unescaped());
     match policy.action_constraint() {
         ActionConstraint::Any => true,
         ActionConstraint::Eq(uid) => is_listed(&uid),

@@ -28,6 +28,7 @@ mod roles;
 mod routes;
 mod runs;
 mod secrets;
+mod sections;
 mod statements;
 mod time;
 mod versions;

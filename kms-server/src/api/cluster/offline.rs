@@ -5,7 +5,7 @@ use common::text::{counted, first_of};
 use ward_proto::health::NAMES_SHOWN;
 use ward_proto::v1::{GatewayStatus, SecurityWarning};
 
-use crate::api::devices::criticality;
+use crate::api::criticality;
 use crate::api::request::RequestContext;
 use crate::lockout::review::warning;
 use crate::policy::Action;

@@ -185,6 +185,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         security: None,
         route_counts: None,
         has_enforced_segments: None,
+        path_fault: None,
         leader_contact: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,

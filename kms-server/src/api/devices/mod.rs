@@ -4,7 +4,6 @@ pub(crate) mod allowances;
 mod bypass;
 pub(crate) mod changes;
 pub(crate) mod containment;
-pub(crate) mod criticality;
 pub(crate) mod lifecycle;
 pub(crate) mod reads;
 pub(crate) mod resource;

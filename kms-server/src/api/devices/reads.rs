@@ -9,8 +9,9 @@ use ward_proto::v1::{
     ListDevicesResponse,
 };
 
-use super::{criticality, resource};
+use super::resource;
 use crate::api::context::NodeContext;
+use crate::api::criticality;
 use crate::api::error::ApiError;
 use crate::api::page::Page;
 use crate::api::request::{RequestContext, finish_public};

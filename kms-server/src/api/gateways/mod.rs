@@ -7,3 +7,4 @@ pub(crate) mod local_orders;
 pub(crate) mod orders;
 pub(crate) mod revoke;
 pub(crate) mod runs;
+pub(crate) mod settings;

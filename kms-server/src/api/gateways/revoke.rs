@@ -1,16 +1,17 @@
 //! RevokeGateway: ends the identity of a gateway that is lost, stolen or not used any more.
 //! ConfirmGatewayOff: ends the wait of orders for its host, or for a second host with one identity.
+//! PreviewCutOff: names the life support that a revocation or a seal would cut off.
 
 use common::reason::Reason;
 use ward_proto::admin::v1::{
-    ConfirmGatewayOffRequest, ConfirmGatewayOffResponse, RevokeGatewayRequest,
-    RevokeGatewayResponse,
+    ConfirmGatewayOffRequest, ConfirmGatewayOffResponse, PreviewCutOffRequest,
+    PreviewCutOffResponse, RevokeGatewayRequest, RevokeGatewayResponse,
 };
 
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_revocation};
+use crate::api::{convert, path_guard};
 use crate::policy::Action;
 use crate::state::commands::{
     Command, ConfirmHostOff, ConfirmSingleHost, ForgetGateway, RevokeGateway,
@@ -28,8 +29,10 @@ pub(crate) async fn revoke(
     let intent = WriteIntent::new(call, action.name(), &request, request.write.as_ref())?;
     let intent = intent.also_unaudited();
     let mut record = call.record(action.name(), &request.gateway_id);
+    let mut cut_off = None;
     let made = propose(call, &intent, OnConflict::Retry, &mut record, |_barrier| {
         let authorized = call.authorize_on_cluster(action)?;
+        cut_off = path_guard::revocation(&call.node, &request.gateway_id);
         let gateway_id = request.gateway_id.clone();
         Ok((
             authorized,
@@ -38,9 +41,27 @@ pub(crate) async fn revoke(
     })
     .await;
     let made = finish_revocation(&call.node, record, made).await?;
-    Ok(RevokeGatewayResponse {
-        applied: convert::applied(made.index),
-    })
+
+    // A repetition is not decided again.
+    let cut_off = cut_off.or_else(|| path_guard::revocation(&call.node, &request.gateway_id));
+    let applied = convert::applied(made.index);
+    Ok(RevokeGatewayResponse { applied, cut_off })
+}
+
+pub(crate) async fn preview(
+    call: &RequestContext,
+    request: PreviewCutOffRequest,
+) -> Result<PreviewCutOffResponse, ApiError> {
+    let record = call.record("PreviewCutOff", "routes");
+    call.authorize_read(record, Action::ReadRoutes).await?;
+    let applied = convert::applied(call.node.replica.applied_index());
+
+    let cut_off = if request.gateway_id.is_empty() {
+        path_guard::seal(&call.node)
+    } else {
+        path_guard::revocation(&call.node, &request.gateway_id)
+    };
+    Ok(PreviewCutOffResponse { cut_off, applied })
 }
 
 pub(crate) async fn confirm_off(

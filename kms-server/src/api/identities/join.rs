@@ -20,7 +20,8 @@ use crate::api::forward;
 use crate::api::forwarded_write::{
     Certificate, ForwardedResult, ForwardedWrite, JoinAttempt, JoinResult,
 };
-use crate::api::lockout_guard::GuardedWrite;
+use crate::api::guarded_write::GuardedWrite;
+use crate::api::path_guard::Included;
 use crate::api::request::{finish, source};
 use crate::audit::AuditRecord;
 use crate::ca::{Authority, CertificateRequest};
@@ -214,6 +215,7 @@ async fn consume(
         proposal: Proposal::internal(now_ms, Command::ConsumeJoinToken(command)),
         action: Action::CreateJoinToken,
         allows_lockout: false,
+        included: Included::default(),
     };
     Ok(Box::pin(write.propose(node)).await??)
 }

@@ -6,9 +6,11 @@ use super::list::counts;
 use crate::api::cluster::status::{is_for_operations, outages_in, status};
 use crate::api::documents::has_enforced_segments;
 use crate::api::error::ApiError;
+use crate::api::path_guard;
 use crate::api::request::RequestContext;
 
-/// The counts name nothing, so a monitoring job can poll them without an audit record.
+/// A monitoring job can poll it without an audit record. The counts name nothing, and life support
+/// is named only while it has no path.
 pub(crate) async fn with_routes(
     call: &RequestContext,
     request: GetClusterStatusRequest,
@@ -21,6 +23,7 @@ pub(crate) async fn with_routes(
         let outages = outages_in(&call.node, &response);
         response.route_counts = counts(&call.node, &outages).ok();
         response.has_enforced_segments = has_enforced_segments(&call.node);
+        response.path_fault = path_guard::status(&call.node).map(Into::into);
     }
     Ok(response)
 }

@@ -4,10 +4,10 @@ use ward_proto::admin::v1::{
     SealClusterRequest, SealClusterResponse, UnsealClusterRequest, UnsealClusterResponse,
 };
 
-use crate::api::convert;
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, execute_for_cluster, propose_for_cluster};
 use crate::api::request::{RequestContext, finish_revocation};
+use crate::api::{convert, path_guard};
 use crate::policy::Action;
 use crate::state::commands::{Command, SetManualSeal};
 
@@ -23,7 +23,9 @@ pub(crate) async fn seal(
     let command = Ok(Command::SetManualSeal(SetManualSeal { sealed: true }));
     let made = propose_for_cluster(call, &intent, action, &mut record, command).await;
     let applied = convert::applied(finish_revocation(&call.node, record, made).await?.index);
-    Ok(SealClusterResponse { applied })
+
+    let cut_off = path_guard::seal(&call.node);
+    Ok(SealClusterResponse { applied, cut_off })
 }
 
 pub(crate) async fn unseal(

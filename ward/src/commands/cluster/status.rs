@@ -47,7 +47,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Re
     }
 
     // Otherwise the line of the gateways has no good news to correct.
-    if can_read_routes && view.gateway_status.is_good() {
+    if can_read_routes && view.gateway_status.is_good() && view.route_status.is_none() {
         view.route_status = failed_routes::status(&client).await;
     }
 
@@ -98,7 +98,8 @@ struct StatusView {
     gateway_status: Status,
     /// The disks of nodes and gateways as a whole; bad already while all still works.
     disk_status: Status,
-    /// Present if healthy gateways have failed to apply routes, or the routes cannot be read.
+    /// Present if life support has no path, healthy gateways have failed to apply routes, or the
+    /// routes cannot be read.
     #[serde(skip_serializing_if = "Option::is_none")]
     route_status: Option<Status>,
     /// Whether the nodes can unseal without people. Null from an older node, and for others than
@@ -236,7 +237,7 @@ impl StatusView {
             gateway_status: health.all_gateways(),
             disk_status: disks::status(health, name_of),
             disk_text: disks::text(health, name_of),
-            route_status: None,
+            route_status: status_of(Subject::Paths),
             check: None,
             seal_status: report.seal_status.and(status_of(Subject::AutomaticSeals)),
             generation_status: status_of(Subject::Generation),

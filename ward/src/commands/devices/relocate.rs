@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use super::arguments::DeviceArguments;
 use super::view::DeviceView;
+use crate::critical_devices::IncludeOption;
 use crate::error::{Failure, Reason};
 use crate::known_device::known;
 use crate::notices::print_warnings;
@@ -40,6 +41,8 @@ pub(crate) struct MoveArguments {
     #[arg(long, value_name = "IP|any", value_parser = sources)]
     from: Vec<String>,
     #[command(flatten)]
+    include: IncludeOption,
+    #[command(flatten)]
     wait: WaitArgument,
 }
 
@@ -56,6 +59,7 @@ pub(super) async fn run(
     format: Format,
     arguments: &MoveArguments,
 ) -> Result<(), Failure> {
+    let client = &arguments.include.apply(client);
     let id = arguments.device.id.as_str();
     let before = match client.list_routes_with_reverse(Some(id)).await {
         Ok((_, reverse)) => reverse,

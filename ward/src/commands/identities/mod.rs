@@ -18,6 +18,7 @@ use serde::Serialize;
 use self::app_hosts::Hosts;
 use crate::arguments::GlobalOptions;
 use crate::client::{call_kms, client};
+use crate::cut_off::CutOff;
 use crate::error::{Failure, Reason};
 use crate::gateway_revocation::{self, RevokeGatewayArguments};
 use crate::lockout_option::LockoutOption;
@@ -166,9 +167,11 @@ async fn revoke(
         account_unknown = listed.unlinked_operators.contains(&id);
     }
 
+    let mut cut_off = None;
     if role == Role::Gateway {
         let id = id.clone();
-        gateway_revocation::run(global, &RevokeGatewayArguments { id, yes }).await?;
+        let arguments = RevokeGatewayArguments { id, yes };
+        cut_off = Some(gateway_revocation::revoke(global, &arguments).await?);
     } else {
         if !yes {
             confirm::confirm_identity(&format!("{role}:{id}"), &hosts.revoked_hosts)?;
@@ -178,6 +181,7 @@ async fn revoke(
 
     let mut view = RevokedView::read(client, role, &id, before, hosts).await;
     view.account_unknown = account_unknown;
+    view.cut_off = cut_off;
     print(global.format(), &view)
 }
 
@@ -241,6 +245,9 @@ struct RevokedView {
     /// Whether the person may still log in under another id.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     account_unknown: bool,
+    /// Only for a gateway.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cut_off: Option<CutOff>,
     #[serde(flatten)]
     hosts: Hosts,
 }
@@ -271,6 +278,7 @@ impl RevokedView {
                 .collect(),
             policies,
             account_unknown: false,
+            cut_off: None,
             hosts,
         }
     }
@@ -282,6 +290,7 @@ impl Output for RevokedView {
         if self.account_unknown {
             text += ACCOUNT_UNKNOWN;
         }
+        text.extend(self.cut_off.iter().map(CutOff::text));
         text += &self.hosts.text();
         if !self.deleted_grants.is_empty() {
             text += &format!(

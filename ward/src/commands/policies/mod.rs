@@ -20,6 +20,7 @@ use self::grant::GrantArguments;
 use self::test::TestArguments;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::critical_devices::IncludeOption;
 use crate::error::Failure;
 use crate::lockout_option::LockoutOption;
 use crate::new_policy::{put_text, ttl, warn};
@@ -45,6 +46,8 @@ pub(crate) enum PolicyVerb {
         which: PolicyArguments,
         #[command(flatten)]
         lockout: LockoutOption,
+        #[command(flatten)]
+        include: IncludeOption,
     },
     /// Permit something for a time, by a policy that expires.
     ///
@@ -94,6 +97,8 @@ pub(crate) struct PutArguments {
     pub(crate) ttl: Option<Duration>,
     #[command(flatten)]
     lockout: LockoutOption,
+    #[command(flatten)]
+    include: IncludeOption,
 }
 
 /// Which policy.
@@ -110,8 +115,12 @@ pub(super) async fn run(global: &GlobalOptions, verb: PolicyVerb) -> Result<(), 
             global.format(),
             &put(global, &client(global)?, arguments).await?,
         ),
-        PolicyVerb::Remove { which, lockout } => {
-            let client = lockout.apply(&client(global)?);
+        PolicyVerb::Remove {
+            which,
+            lockout,
+            include,
+        } => {
+            let client = include.apply(&lockout.apply(&client(global)?));
             client.delete_policy(&which.id).await?;
             print(global.format(), &DeletedView { id: which.id })
         }
@@ -147,7 +156,7 @@ async fn put(
     arguments: PutArguments,
 ) -> Result<Policy, Failure> {
     let (id, text) = read(&arguments.file, arguments.id)?;
-    let client = arguments.lockout.apply(client);
+    let client = arguments.include.apply(&arguments.lockout.apply(client));
     put_text(global, &client, &id, &text, arguments.ttl).await
 }
 

@@ -17,6 +17,7 @@ use routes::{AllowMode, EntryName, Route, values};
 use super::outcome::Editor;
 use super::reverse::{self, Listener};
 use super::{boxes, enforce};
+use crate::critical_devices::IncludeOption;
 use crate::error::{Failure, Reason};
 use crate::rollout::{WaitArgument, all_sources, sources};
 
@@ -147,6 +148,8 @@ pub(crate) struct EditArguments {
     #[arg(long, value_name = "N")]
     revision: Option<u64>,
     #[command(flatten)]
+    include: IncludeOption,
+    #[command(flatten)]
     wait: WaitArgument,
 }
 
@@ -205,6 +208,9 @@ pub(super) async fn add(editor: &Editor<'_>, arguments: AddArguments) -> Result<
 
 /// Changes the fields that were given.
 pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Result<(), Failure> {
+    let client = &arguments.include.apply(editor.client);
+    let editor = &Editor { client, ..*editor };
+
     let device = &arguments.route.device;
     let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;

@@ -13,6 +13,7 @@ use super::outcome::Editor;
 use super::status::{Shown, explain_pending, pending_at};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
+use crate::critical_devices::IncludeOption;
 use crate::error::{Failure, Reason};
 use crate::listing::count_line;
 use crate::output::{Output, print};
@@ -102,6 +103,8 @@ pub(crate) struct EditArguments {
     #[arg(long, value_name = "N")]
     revision: Option<u64>,
     #[command(flatten)]
+    include: IncludeOption,
+    #[command(flatten)]
     wait: WaitArgument,
 }
 
@@ -146,7 +149,11 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
             let (before, status) = find(&arguments.service)?;
             check_revision(status, arguments.revision)?;
             let after = edited(before.clone(), &arguments);
-            (Edit::service(Some(before), after), arguments.wait)
+
+            let client = &arguments.include.apply(client);
+            let editor = Editor { client, format };
+            let edit = Edit::service(Some(before), after);
+            return editor.apply(&list, edit, arguments.wait).await;
         }
         ServiceVerb::Remove(RemoveArguments { service, wait }) => {
             // The command is repeated to end the connections.

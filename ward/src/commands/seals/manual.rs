@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::confirm::confirm_seal;
+use crate::cut_off::CutOff;
 use crate::error::Failure;
 use crate::output::{Output, print};
 
@@ -15,33 +16,44 @@ pub(super) async fn seal(
     yes: bool,
 ) -> Result<(), Failure> {
     if !yes {
-        confirm_seal()?;
+        confirm_seal(client).await?;
     }
-    client.seal_cluster().await?;
-    let sealed_by_hand = true;
-    print(global.format(), &ManualSealView { sealed_by_hand })
+
+    let view = ManualSealView {
+        sealed_by_hand: true,
+        cut_off: Some(CutOff::new(client.seal_cluster_with_paths().await?)),
+    };
+    print(global.format(), &view)
 }
 
 pub(super) async fn unseal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {
     client.unseal_cluster().await?;
-    let sealed_by_hand = false;
-    print(global.format(), &ManualSealView { sealed_by_hand })
+    let view = ManualSealView {
+        sealed_by_hand: false,
+        cut_off: None,
+    };
+    print(global.format(), &view)
 }
 
 /// The state after the command.
 #[derive(Serialize)]
 struct ManualSealView {
     sealed_by_hand: bool,
+    /// Only after sealing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cut_off: Option<CutOff>,
 }
 
 impl Output for ManualSealView {
     fn text(&self) -> String {
-        let text = if self.sealed_by_hand {
-            "the cluster is sealed: no node uses a key until `ward unseal`, and gateways \
-                 follow their fail mode\n"
-        } else {
-            "the cluster is not sealed by hand: keys can be used\n"
+        let Some(cut_off) = &self.cut_off else {
+            return "the cluster is not sealed by hand: keys can be used\n".to_owned();
         };
-        text.to_owned()
+
+        format!(
+            "the cluster is sealed: no node uses a key until `ward unseal`, and gateways follow \
+             their fail mode and each device's offline allowance\n{}",
+            cut_off.text()
+        )
     }
 }

@@ -216,7 +216,7 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::AwaitedOrders(_) | RecordId::RouteEntry(_)
         | RecordId::RouteProgress(_) | RecordId::FlowEndOrders | RecordId::FormerOrders(_)
         | RecordId::GatewayGroup(_) | RecordId::TokenGroup(_) | RecordId::FormerGroups(_)
-        | RecordId::TokenBinding(_) | RecordId::Binding(..)
+        | RecordId::TokenBinding(_) | RecordId::Binding(..) | RecordId::GatewaySettings(_)
         | RecordId::OperatorKey(_) | RecordId::TokenKeyEnd(_) | RecordId::UnusedLimit
         | RecordId::SettledByStatement(_) | RecordId::Document(_)
         | RecordId::DocumentBytes | RecordId::Secret(_) | RecordId::SecretValue(..)

@@ -116,7 +116,9 @@ pub use quotas::{DeleteQuota, PutQuota};
 pub use renewals::RecordStoredCertificate;
 pub use reverse_routes::ChangeReverseRoute;
 pub use roles::SetOperatorRoles;
-pub use routes::{ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes};
+pub use routes::{
+    ChangeRoutes, ChangedEntry, EndOutdatedFlows, ReportRouteProgress, ReportRoutes, ReportSettings,
+};
 pub use runs::{AcknowledgeByRun, ConfirmSingleHost, RecordRun};
 pub use secret_changes::{ChangeSecret, SecretChange, SettingsChange};
 pub use secret_expiry::ExpireSecretVersions;
@@ -353,12 +355,27 @@ commands! {
     91 end_replaced_hosts: EndReplacedHosts(EndReplacedHosts), 14, urgent, none;
     /// Records the orders that were given on a gateway's own host.
     92 record_local_orders: RecordLocalOrders(RecordLocalOrders), 14, waits, none;
+    /// Records what a gateway's settings file says about routes.
+    93 report_settings: ReportSettings(ReportSettings), 14, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    93 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    94 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
+    /// The policy that it writes or deletes.
+    pub fn policy_id(&self) -> Option<&str> {
+        if let Self::PutPolicy(put) = self {
+            Some(&put.policy_id)
+        } else if let Self::PutEndingPolicy(ending) = self {
+            Some(&ending.put.policy_id)
+        } else if let Self::DeletePolicy(delete) = self {
+            Some(&delete.policy_id)
+        } else {
+            None
+        }
+    }
+
     /// Whether a backup is incomplete without it. The others record progress that is reported
     /// again after a restore, or what no backup has.
     pub(crate) fn needs_backup(&self) -> bool {
@@ -377,6 +394,7 @@ impl Command {
                 | Self::EndReplacedHosts(_)
                 | Self::ReportRoutes(_)
                 | Self::ReportRouteProgress(_)
+                | Self::ReportSettings(_)
                 | Self::EndOutdatedFlows(_)
                 | Self::RecordCertificate(_)
                 | Self::RecordStoredCertificate(_)

@@ -154,6 +154,32 @@ impl ReportRouteProgress {
     }
 }
 
+/// What a gateway's settings file says about routes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportSettings {
+    /// Which gateway; its id is its certificate's.
+    pub gateway_id: String,
+    /// The encoded message `ward.v1.GatewaySettings`, which replaces the former one.
+    #[serde(with = "serde_bytes")]
+    pub message: Vec<u8>,
+}
+
+impl ReportSettings {
+    /// Whether it would change nothing.
+    pub fn is_stored(&self, index: &Index) -> bool {
+        let stored = index.get(&RecordId::GatewaySettings(self.gateway_id.clone()));
+        matches!(stored, Some(Record::GatewaySettings(message)) if *message == self.message)
+    }
+
+    #[expect(clippy::unnecessary_wraps, reason = "the table of commands calls it")]
+    pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let id = RecordId::GatewaySettings(self.gateway_id.clone());
+        let record = Record::GatewaySettings(self.message.clone());
+        context.writes.put(id, record);
+        Ok(Outcome::Stored)
+    }
+}
+
 /// An order to end flows. Each gateway gets it once, with the next revision of its routes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndOutdatedFlows {

@@ -68,6 +68,17 @@ impl Index {
         (found.revision == self.route_report(gateway_id)?.revision).then_some(&**found)
     }
 
+    /// What each gateway has last reported of its settings file, by its id.
+    pub fn all_gateway_settings(&self) -> impl Iterator<Item = (&str, &[u8])> {
+        let first = RecordId::GatewaySettings(String::new());
+        self.range((Included(first), Unbounded)).map_while(|found| {
+            let (RecordId::GatewaySettings(id), Record::GatewaySettings(message)) = found else {
+                return None;
+            };
+            Some((id.as_str(), message.as_slice()))
+        })
+    }
+
     /// The latest orders to end outdated flows, each with its revision.
     pub fn flow_end_orders(&self) -> &[(RouteKey, u64)] {
         match self.get(&RecordId::FlowEndOrders) {

@@ -223,6 +223,8 @@ pub enum RecordId {
     FormerRole(String),
     /// The orders that were given on a gateway's own host, by its id.
     LocalOrders(String),
+    /// What a gateway's settings file says about routes.
+    GatewaySettings(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -358,6 +360,8 @@ pub enum Record {
     PlainTextEnd(u64),
     FormerRole(id::GatewayRole),
     LocalOrders(Vec<common::local_order::LocalOrder>),
+    /// The encoded message `ward.v1.GatewaySettings`. It stays after a revocation.
+    GatewaySettings(#[serde(with = "serde_bytes")] Vec<u8>),
 }
 
 impl RecordId {
@@ -422,6 +426,7 @@ macro_rules! sealed_field {
             | Record::ReverseRoute(_) | Record::LoginProvider(_) | Record::Person(_)
             | Record::PersonLink(_) | Record::DefaultAllowance(_) | Record::OwnAllowance
             | Record::PlainTextEnd(_) | Record::FormerRole(_) | Record::LocalOrders(_)
+            | Record::GatewaySettings(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)

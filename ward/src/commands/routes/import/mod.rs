@@ -77,7 +77,7 @@ pub(super) async fn run(
         changes: plan.changes(),
         unchanged: plan.unchanged(),
     };
-    let rollout = roll_out(client, change, arguments.wait).await?;
+    let rollout = roll_out(&arguments.critical.apply(client), change, arguments.wait).await?;
     let view = ImportView::new(&sheet, &plan, &new_devices, Some(&rollout));
     print(format, &view)?;
     Ok(rollout.check()?)

@@ -1,5 +1,5 @@
-//! Passes every change of access through the guard in `lockout/`, one change at a time. Called for
-//! writes in `propose.rs`, and when an operator joins.
+//! Passes changes through the guards for access (`lockout/`) and for paths (`path_guard.rs`), one
+//! change at a time. Called for writes in `propose.rs`, and when an operator joins.
 
 use std::time::Duration;
 
@@ -8,37 +8,39 @@ use common::reason::Reason;
 
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
-use crate::api::policy_refresh::{refresh, try_policy};
+use crate::api::path_guard::{self, Included};
+use crate::api::policy_refresh::{policies_after, refresh};
 use crate::lockout::{Access, Change, Lockout, Trial, judge};
-use crate::policy::{Action, Engine};
+use crate::policy::Action;
 use crate::raft::{Applied, ProposeError};
 use crate::state::commands::{Command, RejectRequest};
-use crate::state::{ApprovalId, Index, Proposal, RecordPath, Role};
+use crate::state::{ApprovalId, Proposal, Role};
 
 /// A proposal with what its caller was permitted, and has declared.
 pub(super) struct GuardedWrite {
     pub(super) proposal: Proposal,
     pub(super) action: Action,
     pub(super) allows_lockout: bool,
+    pub(super) included: Included,
 }
 
 impl GuardedWrite {
-    /// Proposes it. A change of access is first judged in the state to which it will be applied.
+    /// Proposes it. A guarded change is first judged in the state to which it will be applied.
     ///
     /// # Errors
-    /// The outer one for a lockout, or if the change cannot be judged now.
+    /// The outer one if a guard refuses the change, or cannot judge it now.
     pub(super) async fn propose(
         self,
         node: &NodeContext,
     ) -> Result<Result<Applied, ProposeError>, ApiError> {
-        if !self.changes_access() {
+        if !self.changes_access() && !self.changes_paths() {
             return Ok(node.replica.propose(self.proposal).await);
         }
 
-        // Two changes that are each harmless may lock everybody out together.
-        let locked = tokio::time::timeout(WAIT_MAX, node.access_changes.lock()).await;
+        // Two changes that are each harmless may do harm together.
+        let locked = tokio::time::timeout(WAIT_MAX, node.guarded_changes.lock()).await;
         let mut is_in_flight = locked.map_err(|_| {
-            let message = "other changes of access are waiting for a quorum; try again";
+            let message = "other changes of access or routes are waiting for a quorum; try again";
             ApiError::new(Reason::Overloaded, message)
         })?;
         if *is_in_flight {
@@ -47,11 +49,14 @@ impl GuardedWrite {
         }
         node.replica.read_barrier().await?;
 
-        let tried = node.replica.read(|it| Trial::of(it, &self.proposal, false));
-        match tried {
-            Ok(trial) => self.check(node, &trial)?,
-            Err(refusal) => return Ok(Err(refusal.into())),
+        if self.changes_access() {
+            let tried = node.replica.read(|it| Trial::of(it, &self.proposal, false));
+            match tried {
+                Ok(trial) => self.check(node, &trial)?,
+                Err(refusal) => return Ok(Err(refusal.into())),
+            }
         }
+        self.check_paths(node)?;
 
         *is_in_flight = true;
         let result = node.replica.propose(self.proposal).await;
@@ -62,14 +67,25 @@ impl GuardedWrite {
     /// Judges a change before anybody is asked to approve it. [`Self::propose`] does so again.
     ///
     /// # Errors
-    /// For a lockout.
+    /// If a guard refuses it.
     pub(super) fn check_request(&self, node: &NodeContext) -> Result<(), ApiError> {
-        if !self.changes_access() {
+        if self.changes_access()
+            && let Ok(trial) = node.replica.read(|it| Trial::of(it, &self.proposal, true))
+        {
+            self.check(node, &trial)?;
+        }
+        self.check_paths(node)
+    }
+
+    fn changes_paths(&self) -> bool {
+        path_guard::is_guarded(self.action, &self.proposal.command)
+    }
+
+    fn check_paths(&self, node: &NodeContext) -> Result<(), ApiError> {
+        if !self.changes_paths() {
             return Ok(());
         }
-
-        let tried = node.replica.read(|it| Trial::of(it, &self.proposal, true));
-        tried.map_or(Ok(()), |trial| self.check(node, &trial))
+        path_guard::check(node, &self.proposal, &self.included)
     }
 
     /// Revoking or replacing a named process is meant, and waits for nothing.
@@ -91,7 +107,7 @@ impl GuardedWrite {
 
     fn check(&self, node: &NodeContext, trial: &Trial) -> Result<(), ApiError> {
         refresh(node)?;
-        let policy_id = changed_policy(self.proposal.command.effective());
+        let policy_id = self.proposal.command.effective().policy_id();
         let changed = policy_id.map(|id| policies_after(node, &trial.after, id));
         let changed = changed.transpose()?;
 
@@ -146,29 +162,6 @@ async fn flush_log(node: &NodeContext) -> Result<(), ApiError> {
         Ok(_) | Err(ProposeError::Refused(_)) => Ok(()),
         Err(error) => Err(error.into()),
     }
-}
-
-fn changed_policy(command: &Command) -> Option<&str> {
-    if let Command::PutPolicy(put) = command {
-        Some(&put.policy_id)
-    } else if let Command::PutEndingPolicy(ending) = command {
-        Some(&ending.put.policy_id)
-    } else if let Command::DeletePolicy(delete) = command {
-        Some(&delete.policy_id)
-    } else {
-        None
-    }
-}
-
-fn policies_after(node: &NodeContext, after: &Index, id: &str) -> Result<Engine, ApiError> {
-    let Some(written) = after.policy(id) else {
-        return Ok(Engine::new(try_policy(node, id, "")?));
-    };
-
-    let path = RecordPath::policy(id);
-    let opened = node.crypto.open_record(&path, &written.sealed)?;
-    let text = String::from_utf8_lossy(opened.expose());
-    Ok(Engine::new(try_policy(node, id, &text)?))
 }
 
 /// Orders for plain text are policies with actions of their own, and concern only flows.

@@ -1,0 +1,84 @@
+//! The paths of life support: what a revocation or a seal cuts off, and how other changes include a
+//! device that they would cut off.
+
+use std::sync::Arc;
+
+use common::error::Error;
+use ward_proto::admin::v1 as admin;
+use ward_proto::v1;
+
+use super::{Client, Included};
+use crate::model::{
+    GatewaySettings, MissingPath, gateway_settings_to_wire, missing_paths_from_wire,
+};
+
+impl Client {
+    /// A clone whose changes of policies, services, routes and devices' gateways may cut off these
+    /// devices although they are declared life support. Nodes otherwise refuse such a change with
+    /// `INVALID_ARGUMENT`. A `count` includes all such devices, if they are exactly so many.
+    #[must_use]
+    pub fn including(&self, device_ids: &[String], count: Option<u32>) -> Self {
+        let included = Included {
+            device_ids: device_ids.to_vec(),
+            count: count.unwrap_or_default(),
+        };
+        Self {
+            included: Arc::new(included),
+            ..self.clone()
+        }
+    }
+
+    /// As [`Self::revoke_gateway`], and returns the life support that it cuts off. None if the
+    /// leader is too old to tell.
+    ///
+    /// # Errors
+    ///
+    /// `GATEWAY_NOT_FOUND`.
+    pub async fn revoke_gateway_with_paths(
+        &self,
+        gateway_id: &str,
+    ) -> Result<Option<Vec<MissingPath>>, Error> {
+        let request = admin::RevokeGatewayRequest {
+            gateway_id: gateway_id.into(),
+            write: None,
+        };
+        Ok(missing_paths_from_wire(self.call(request).await?.cut_off))
+    }
+
+    /// As [`Self::seal_cluster`], and returns the life support that it cuts off. None if the leader
+    /// is too old to tell.
+    ///
+    /// # Errors
+    ///
+    /// Only those of every verb: no node answered before the deadline.
+    pub async fn seal_cluster_with_paths(&self) -> Result<Option<Vec<MissingPath>>, Error> {
+        let request = admin::SealClusterRequest { write: None };
+        Ok(missing_paths_from_wire(self.call(request).await?.cut_off))
+    }
+
+    /// Returns the life support that revoking a gateway would cut off; without a gateway, what
+    /// sealing the cluster would. None if the leader cannot tell. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without the permission to read routes. Leaders before 0.5.0 refuse it.
+    pub async fn preview_cut_off(
+        &self,
+        gateway_id: Option<&str>,
+    ) -> Result<Option<Vec<MissingPath>>, Error> {
+        let gateway_id = gateway_id.unwrap_or_default().to_owned();
+        let request = admin::PreviewCutOffRequest { gateway_id };
+        Ok(missing_paths_from_wire(self.call(request).await?.cut_off))
+    }
+
+    /// Reports what this gateway's settings file says about routes. A gateway verb.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` before the gateway has announced itself. It is refused until all nodes run 0.5.0.
+    pub async fn report_settings(&self, settings: &GatewaySettings) -> Result<(), Error> {
+        let settings = Some(gateway_settings_to_wire(settings));
+        let request = v1::ReportSettingsRequest { settings };
+        self.call(request).await.map(drop)
+    }
+}
