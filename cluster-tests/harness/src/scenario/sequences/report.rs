@@ -198,6 +198,10 @@ pub(super) enum Symptom {
     PairLosesMessage,
     #[strum(serialize = "a flow does not resume after the outage")]
     NoRecovery,
+    #[strum(serialize = "a policy stops life support that it does not include")]
+    PolicyStopsFlow,
+    #[strum(serialize = "a revocation does not name the life support that it cuts off")]
+    RevocationOmitsDevice,
     #[strum(serialize = "the status is good while the pair serves nothing")]
     StatusGood,
     #[strum(serialize = "a flow fails while a clone of a gateway runs")]

@@ -145,6 +145,10 @@ impl Sequence for TrafficSequence {
             violations = self.care.check_outage(&mut self.world, step)?;
         } else if step.kind == Kind::CloneGateway {
             violations = self.care.check_clone(&mut self.world)?;
+        } else if step.kind == Kind::Forbid {
+            violations.extend(self.care.check_policy(&self.world, &self.model, step)?);
+        } else if step.kind == Kind::ReplaceGateway {
+            violations.extend(Care::check_replacement(&mut self.world, &self.model)?);
         }
 
         let before = self.model.clone();

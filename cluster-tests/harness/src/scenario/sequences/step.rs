@@ -123,6 +123,12 @@ pub enum Kind {
     /// A copy of the single edge runs on another host, is switched off, and is confirmed as off.
     #[strum(serialize = "clone-gateway")]
     CloneGateway,
+    /// A policy about flows is added, and removed again.
+    #[strum(serialize = "forbid")]
+    Forbid,
+    /// The single edge is revoked, and another host is enrolled under its id.
+    #[strum(serialize = "replace-gateway")]
+    ReplaceGateway,
     /// A step at the bed with a box.
     #[strum(serialize = "inline")]
     Inline(Action),
@@ -165,7 +171,12 @@ impl Kind {
 
         !matches!(
             self,
-            Self::Address | Self::Outage | Self::CloneGateway | Self::Inline(_)
+            Self::Address
+                | Self::Outage
+                | Self::CloneGateway
+                | Self::Forbid
+                | Self::ReplaceGateway
+                | Self::Inline(_)
         )
     }
 

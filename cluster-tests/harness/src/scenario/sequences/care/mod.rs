@@ -6,6 +6,7 @@ mod expected;
 mod inline;
 mod losses;
 mod outage;
+mod paths;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

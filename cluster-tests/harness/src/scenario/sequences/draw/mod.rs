@@ -31,7 +31,7 @@ impl Generator {
         let possible = topic
             .kinds()
             .filter(|kind| has_box(seed) || !kind.is_inline())
-            .filter(|kind| seed >= FIRST_SEED_WITH_CLONES || *kind != Kind::CloneGateway)
+            .filter(|kind| seed >= FIRST_SEED_WITH_LATER_KINDS || !LATER_KINDS.contains(kind))
             .filter(|kind| seed >= FIRST_SEED_WITH_HANGS || *kind != HANG);
         let enabled = possible.filter(is_enabled);
         let kinds = enabled.flat_map(|kind| vec![kind; weight(kind)]).collect();
@@ -123,6 +123,8 @@ fn weight(kind: Kind) -> usize {
         Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => 1,
         Kind::DeviceAdd | Kind::DeviceRevoke | Kind::DeviceRetire => 1,
         Kind::SegmentRemove | Kind::SegmentAudit | Kind::CloneGateway => 1,
+        Kind::Forbid => 3,
+        Kind::ReplaceGateway => 1,
         Kind::Inline(action) => INLINE_FACTOR * inline_weight(action),
         Kind::Keys(KeyAction::Command(command)) => command_weight(command),
         Kind::Keys(KeyAction::Request(request)) => request_weight(request),
@@ -199,8 +201,10 @@ const PREREQUISITES: &[Kind] = &[
     Kind::Keys(KeyAction::Event(Event::Free)),
 ];
 
+const LATER_KINDS: [Kind; 3] = [Kind::CloneGateway, Kind::Forbid, Kind::ReplaceGateway];
+
 /// CI runs lower seeds for the steps that they draw, and one more kind would change all of those.
-const FIRST_SEED_WITH_CLONES: u64 = 15;
+const FIRST_SEED_WITH_LATER_KINDS: u64 = 15;
 const FIRST_SEED_WITH_HANGS: u64 = 2;
 const HANG: Kind = Kind::Keys(KeyAction::Event(Event::Hang));
 

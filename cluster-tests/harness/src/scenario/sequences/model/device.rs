@@ -53,6 +53,11 @@ impl DeviceState {
         }
     }
 
+    /// By its own field, and not by its class.
+    pub(crate) fn is_life_support(&self) -> bool {
+        self.criticality.as_deref() == Some(super::MOST_CRITICAL)
+    }
+
     pub(crate) fn flow(&self, traffic: Traffic) -> Flow {
         Flow {
             device: self.device,

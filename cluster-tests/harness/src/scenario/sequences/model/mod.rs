@@ -112,7 +112,7 @@ impl Model {
             Kind::Address => self.change_address(step),
             Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => {}
             Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage | Kind::CloneGateway => {}
-            Kind::Keys(_) | Kind::Access(_) => {}
+            Kind::Forbid | Kind::ReplaceGateway | Kind::Keys(_) | Kind::Access(_) => {}
         }
 
         self.note_contained_addresses();
@@ -181,9 +181,7 @@ impl Model {
 
     /// An import lowers life support only if it names the device.
     fn may_lower(&self, step: &Step, id: &str) -> bool {
-        let state = self.device(id);
-        let is_declared =
-            state.is_some_and(|state| state.criticality.as_deref() == Some(MOST_CRITICAL));
+        let is_declared = self.device(id).is_some_and(DeviceState::is_life_support);
 
         !is_declared || step.values("--lower").any(|named| named == id)
     }

@@ -148,7 +148,7 @@ impl World {
         decided.unwrap_or_else(|| self.run_once(line))
     }
 
-    fn run_once(&self, line: &str) -> Output {
+    pub(super) fn run_once(&self, line: &str) -> Output {
         let run = || self.tool.command().args(line.split_whitespace()).output();
 
         self.network

@@ -61,25 +61,23 @@ impl World {
     }
 
     fn enroll_edges(&self) {
-        let common = format!(
-            "[[core]]\nid = '{CORE}'\naddress = '{CENTER}:7200'\n\
-             [reverse_bounds]\nconnect = ['{BEDS}', '10.22.0.0/24']\n{PORTS}\n"
-        );
-
         let floating = ["--floating", &Edge::Pair.address().to_string()];
         self.enroll(MEMBERS[0], "edge", &[], &floating);
         self.enroll(MEMBERS[1], "edge", &["--group", MEMBERS[0]], &floating);
         for member in MEMBERS {
-            self.add_gateway_settings(member, &common, "");
+            self.add_gateway_settings(member, &edge_tables(), "");
         }
+        self.enroll_single_edge();
+    }
 
+    pub(super) fn enroll_single_edge(&self) {
         let single = Edge::Single.to_string();
         let bounds = format!(
             "[bounds]\nlisten = ['{}']\n{PORTS}\n",
             Edge::Single.address()
         );
         self.enroll(&single, "edge", &[], &[]);
-        self.add_gateway_settings(&single, &(common + &bounds), "");
+        self.add_gateway_settings(&single, &(edge_tables() + &bounds), "");
     }
 
     fn enroll(&self, id: &str, role: &str, token_options: &[&str], enroll_options: &[&str]) {
@@ -137,6 +135,14 @@ impl World {
             self.run_as_operator(&format!("route add {route} --wait=60"));
         }
     }
+}
+
+/// The settings that all edges have.
+fn edge_tables() -> String {
+    format!(
+        "[[core]]\nid = '{CORE}'\naddress = '{CENTER}:7200'\n\
+         [reverse_bounds]\nconnect = ['{BEDS}', '10.22.0.0/24']\n{PORTS}\n"
+    )
 }
 
 const PORTS: &str = "ports = ['2575-2999']";

@@ -5,6 +5,7 @@ mod commands;
 mod inline;
 mod install;
 mod network;
+mod paths;
 mod probes;
 mod receivers;
 

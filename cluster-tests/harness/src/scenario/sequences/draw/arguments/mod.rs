@@ -68,7 +68,8 @@ impl<'a> Arguments<'a> {
                 self.one_of(addresses())?
             )),
             Kind::Outage => Some(self.outage()),
-            Kind::CloneGateway => Some(String::new()),
+            Kind::CloneGateway | Kind::ReplaceGateway => Some(String::new()),
+            Kind::Forbid => self.forbid(),
             Kind::Inline(action) => self.inline(action),
             Kind::Keys(_) | Kind::Access(_) => None,
         }
@@ -196,7 +197,7 @@ impl<'a> Arguments<'a> {
 
         let file = file("Device,Risk Category,Life Support", &rows)?;
         let lowered = self
-            .id(|state| state.criticality.as_deref() == Some(MOST_CRITICAL))
+            .id(DeviceState::is_life_support)
             .filter(|_| self.one_in(3));
 
         Some(format!(
@@ -320,6 +321,24 @@ impl<'a> Arguments<'a> {
 
     fn case(&self) -> Option<&'static str> {
         (!self.model.case.is_empty()).then_some(NEWEST_CASE)
+    }
+
+    fn forbid(&mut self) -> Option<String> {
+        let (state, traffic) = self.route()?;
+        let id = state.device.id;
+        let condition = self.one_of([
+            format!("service {traffic}"),
+            format!("all-but-service {traffic}"),
+            format!("device {id}"),
+            format!("all-but-device {id}"),
+            format!("protocol {}", traffic.protocol()),
+            format!("edge {}", state.edge),
+        ])?;
+
+        let included = self
+            .id(DeviceState::is_life_support)
+            .filter(|_| self.one_in(2));
+        Some(condition + &repeated("--include", included))
     }
 
     fn outage(&mut self) -> String {
