@@ -36,7 +36,8 @@ use crate::admission::{DeviceTable, OrderId, PendingLease, PolicyEnds, SavedStat
 use crate::config::{Config, RoleConfig};
 use crate::firewall::{GapLog, WatchedFile};
 use crate::limits::{
-    ACKNOWLEDGEMENTS_MAX, HEALTH_INTERVAL, KMS_RETRY_INTERVAL, LEASE_INTERVAL, LEASE_SWEEP_INTERVAL,
+    ACKNOWLEDGEMENTS_MAX, HEALTH_INTERVAL, KMS_RETRY_INTERVAL, LEASE_INTERVAL,
+    LEASE_SWEEP_INTERVAL, SAVED_STATE_DELAY,
 };
 use crate::process::health::Health;
 use crate::telemetry;
@@ -158,6 +159,10 @@ impl ContainmentSync {
             spawn_owned("firewall gaps", count_gaps(leases.state_dir.clone())),
             spawn_owned("health", async move { health.watch().await }),
             spawn_owned("leases", async move { leases.renew().await }),
+            spawn_owned(
+                "late first lease",
+                Arc::clone(&self.follower).serve_if_late(),
+            ),
             spawn_owned("orders", async move { orders.follow_orders().await }),
             spawn_owned("lease sweep", async move { sweep(&device_table).await }),
         ]
@@ -250,6 +255,14 @@ impl SyncTasks {
                 _ = timeout(pause, self.client.generation_after(generation)) => {}
                 () = self.health.changed() => {}
             }
+        }
+    }
+
+    /// A request to a KMS that is silent takes longer to fail than devices should wait.
+    async fn serve_if_late(self: Arc<Self>) {
+        sleep(SAVED_STATE_DELAY).await;
+        if !self.state_writer.has_taken_lease.load(Ordering::Relaxed) {
+            self.serve_offline();
         }
     }
 

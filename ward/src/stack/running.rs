@@ -44,8 +44,17 @@ impl Stack {
         &self.status
     }
 
-    /// Starts a process and its supervision.
+    /// Starts a process and its supervision. A gateway may run already.
     pub(crate) fn start(&mut self, name: ProcessName) {
+        let is_running = match name {
+            ProcessName::Core => self.core.is_some(),
+            ProcessName::Edge => self.edge.is_some(),
+            ProcessName::Node(_) | ProcessName::Collector => false,
+        };
+        if is_running {
+            return;
+        }
+
         let supervisor = Supervisor::start(Arc::clone(&self.plan), self.status.clone(), name);
         match name {
             ProcessName::Node(_) => self.nodes.push(supervisor),

@@ -4,8 +4,10 @@ use std::cell::RefCell;
 use std::future::Future;
 use std::time::Duration;
 
+use gateway_proxy::admission::SavedStateFile;
 use kms_client::Client;
 use kms_client::model::{NodeRole, NodeStatus};
+use net::identity::IdentityDir;
 use tokio::time::{sleep, timeout};
 
 use super::join::MembershipState;
@@ -24,19 +26,52 @@ pub(crate) async fn start(stack: &mut Stack) -> Result<(), Failure> {
     let status = stack.status().clone();
     let nodes = plan.cluster().nodes.len();
     create_cluster::create(&plan).await?;
+    let nodes_found = start_members(stack)?;
+
     let last = LastFailure::default();
+    let come_up = async {
+        Box::pin(serve_while_nodes_are_late(stack, &nodes_found.members)).await;
+        timeout(START_TIMEOUT, come_up(stack, nodes_found, &last)).await
+    };
     tokio::select! {
         why = status.fatal_error(nodes) => Err(why),
-        come_up = timeout(START_TIMEOUT, come_up(stack, &last)) => {
-            come_up.unwrap_or_else(|_| Err(start_timeout(&last, &status)))
-        }
+        come_up = come_up => come_up.unwrap_or_else(|_| Err(start_timeout(&last, &status))),
     }
 }
 
-async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<(), Failure> {
+/// Gateways that have run before do not wait long for a node, which may be sealed. They then serve
+/// until one is ready, however long that takes.
+async fn serve_while_nodes_are_late(stack: &mut Stack, members: &[ProcessName]) {
+    let status = stack.status().clone();
+    let layout = stack.plan().layout();
+    let gateways = [ProcessName::Core, ProcessName::Edge];
+
+    let has_run = |&name: &ProcessName| {
+        IdentityDir::new(layout.identity(name)).has_certificate()
+            && SavedStateFile::new(&layout.home(name)).load().had_lease
+    };
+    if !gateways.iter().all(has_run)
+        || timeout(LATE_CLUSTER, status.any_ready(members))
+            .await
+            .is_ok()
+    {
+        return;
+    }
+
+    print_note(
+        "No node is ready, so the gateways serve on their last known state. `ward cluster status` \
+         says what the nodes wait for.",
+    );
+    for name in gateways {
+        stack.start(name);
+    }
+    status.any_ready(members).await;
+}
+
+async fn come_up(stack: &mut Stack, nodes: FoundNodes, last: &LastFailure) -> Result<(), Failure> {
     let plan = stack.plan().clone();
     let status = stack.status().clone();
-    let nodes = start_nodes(stack, last).await?;
+    let nodes = join_newcomers(stack, nodes, last).await?;
     let gateways = accepted_gateways(&plan, &status, last).await?;
 
     let mut edge = None;
@@ -73,8 +108,13 @@ async fn come_up(stack: &mut Stack, last: &LastFailure) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Starts the members, lets the other nodes join, and returns all that were started.
-async fn start_nodes(stack: &mut Stack, last: &LastFailure) -> Result<Vec<ProcessName>, Failure> {
+struct FoundNodes {
+    members: Vec<ProcessName>,
+    /// The numbers of those that have not joined.
+    newcomers: Vec<u64>,
+}
+
+fn start_members(stack: &mut Stack) -> Result<FoundNodes, Failure> {
     let plan = stack.plan().clone();
     let status = stack.status().clone();
     let mut members = Vec::new();
@@ -100,6 +140,21 @@ async fn start_nodes(stack: &mut Stack, last: &LastFailure) -> Result<Vec<Proces
     for &name in &members {
         stack.start(name);
     }
+    Ok(FoundNodes { members, newcomers })
+}
+
+/// Lets the other nodes join, and returns all that were started.
+async fn join_newcomers(
+    stack: &mut Stack,
+    nodes: FoundNodes,
+    last: &LastFailure,
+) -> Result<Vec<ProcessName>, Failure> {
+    let plan = stack.plan().clone();
+    let status = stack.status().clone();
+    let FoundNodes {
+        mut members,
+        newcomers,
+    } = nodes;
     status.any_ready(&members).await;
 
     let has_majority = members.len() > newcomers.len();
@@ -216,5 +271,6 @@ fn no_member(plan: &Plan) -> Failure {
 
 /// A cold machine, a long log to replay.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
+const LATE_CLUSTER: Duration = Duration::from_secs(15);
 const LATE_NODE: Duration = Duration::from_secs(10);
 const INTERVAL: Duration = Duration::from_millis(50);

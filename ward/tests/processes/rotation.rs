@@ -45,7 +45,9 @@ fn recorded(stack: &Stack) -> usize {
         extension.is_some_and(|it| it == "jsonl")
     });
     let lines = logs.map(|log| std::fs::read_to_string(log).unwrap());
-    let count = |text: String| text.lines().filter(|it| it.contains("by=period")).count();
+    // An attempt that has failed is recorded too, without a version.
+    let is_rotation = |line: &&str| line.contains("by=period") && line.contains("\"key_version\"");
+    let count = |text: String| text.lines().filter(is_rotation).count();
     lines.map(count).sum()
 }
 

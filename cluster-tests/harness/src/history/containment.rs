@@ -1,7 +1,7 @@
 //! Containment: an order is complete only when the edge has acknowledged it, or after a while all
-//! cores. For a device with a limit it is enough that every lease from before the order has expired.
-//! An order that existed before the gateways joined waits for none: the first lease is granted with
-//! the order.
+//! cores. For a device with a limit it is enough that every lease from before the order has
+//! expired. An order that existed before the gateways joined waits for none: the first lease is
+//! granted with the order.
 
 use super::record::{Answer, Call, Op, Subject};
 

@@ -34,6 +34,14 @@ fn a_device_is_served_while_the_kms_is_away_or_sealed() {
 
 #[test]
 #[ignore = "ci: needs root"]
+fn ward_up_serves_a_device_when_it_starts_sealed() {
+    if let Some(report) = replay(include_str!("../../../sequences/access/up-sealed.txt")) {
+        assert_eq!(refused(&report), [""; 0]);
+    }
+}
+
+#[test]
+#[ignore = "ci: needs root"]
 fn a_fixed_seed_locks_nobody_out() {
     let Some(report) = check(Topic::Access, &format!("seed {SEED}"), |setup| {
         sequences::generate(setup, Topic::Access, SEED, 7, &|_| {})

@@ -1,5 +1,5 @@
-//! An edge and two cores without devices. They acknowledge orders, and the edge requests leases from
-//! every node. Each call is recorded.
+//! An edge and two cores without devices. They acknowledge orders, and the edge requests leases
+//! from every node. Each call is recorded.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};

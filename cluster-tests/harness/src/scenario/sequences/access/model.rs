@@ -144,7 +144,7 @@ impl Model {
         let works =
             |name: &&str| self.expected(name) == Expected::Admitted && !self.off.contains(*name);
 
-        !self.outage.delays_gateways && GATEWAYS.iter().all(works)
+        GATEWAYS.iter().all(works)
     }
 
     pub(super) fn is_possible(&self, action: AccessAction, step: &Step) -> bool {
@@ -252,10 +252,7 @@ impl Model {
             Command::SealAddFile => self.has_spare_seal = true,
             Command::SealRotateFile | Command::SealRemove => self.has_spare_seal = false,
             Command::Seal => self.outage.is_sealed = true,
-            Command::Unseal => {
-                self.outage.is_sealed = false;
-                self.outage.delays_gateways = false;
-            }
+            Command::Unseal => self.outage.is_sealed = false,
 
             Command::ExpireUnused => self.limits_unused_keys = name != "never",
             Command::Logout | Command::CaImportChain => {}
@@ -297,8 +294,7 @@ impl Model {
                 self.outage.wrong_clocks.insert(name.to_owned(), days);
             }
             Event::RightClock => _ = self.outage.wrong_clocks.remove(name),
-            Event::Restart => self.outage.delays_gateways = self.is_up && self.outage.is_sealed,
-            Event::Reboot | Event::DaysWithoutKms | Event::ConsoleLogin => {}
+            Event::Restart | Event::Reboot | Event::DaysWithoutKms | Event::ConsoleLogin => {}
         }
     }
 

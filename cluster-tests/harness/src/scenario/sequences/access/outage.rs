@@ -9,8 +9,6 @@ use crate::scenario::sequences::access_action::{AccessAction, Command, Event};
 pub(super) struct Outage {
     pub(super) is_node_off: bool,
     pub(super) is_sealed: bool,
-    /// Whether `ward up` has started since the seal. It starts no gateway before a node is ready.
-    pub(super) delays_gateways: bool,
     /// The error in days, by gateway.
     pub(super) wrong_clocks: BTreeMap<String, i64>,
 }
