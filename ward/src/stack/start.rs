@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::future::Future;
+use std::pin::pin;
 use std::time::Duration;
 
 use gateway_proxy::admission::SavedStateFile;
@@ -30,7 +31,7 @@ pub(crate) async fn start(stack: &mut Stack) -> Result<(), Failure> {
 
     let last = LastFailure::default();
     let come_up = async {
-        Box::pin(serve_while_nodes_are_late(stack, &nodes_found.members)).await;
+        Box::pin(serve_while_kms_is_late(stack, &nodes_found.members)).await;
         timeout(START_TIMEOUT, come_up(stack, nodes_found, &last)).await
     };
     tokio::select! {
@@ -39,33 +40,49 @@ pub(crate) async fn start(stack: &mut Stack) -> Result<(), Failure> {
     }
 }
 
-/// Gateways that have run before do not wait long for a node, which may be sealed. They then serve
-/// until one is ready, however long that takes.
-async fn serve_while_nodes_are_late(stack: &mut Stack, members: &[ProcessName]) {
+/// Gateways that have run before do not wait long for the KMS, which may be sealed. They then serve
+/// until it answers, however long that takes.
+async fn serve_while_kms_is_late(stack: &mut Stack, members: &[ProcessName]) {
+    let plan = stack.plan().clone();
     let status = stack.status().clone();
-    let layout = stack.plan().layout();
+    let layout = plan.layout();
     let gateways = [ProcessName::Core, ProcessName::Edge];
 
     let has_run = |&name: &ProcessName| {
         IdentityDir::new(layout.identity(name)).has_certificate()
             && SavedStateFile::new(&layout.home(name)).load().had_lease
     };
-    if !gateways.iter().all(has_run)
-        || timeout(LATE_CLUSTER, status.any_ready(members))
-            .await
-            .is_ok()
-    {
+    if !gateways.iter().all(has_run) {
+        return;
+    }
+
+    let mut answers = pin!(async {
+        status.any_ready(members).await;
+        // A refusal is an answer too. The steps that follow report it.
+        drop(retry(&LastFailure::default(), || ask_as_edge(&plan, &status)).await);
+    });
+    if timeout(LATE_CLUSTER, &mut answers).await.is_ok() {
         return;
     }
 
     print_note(
-        "No node is ready, so the gateways serve on their last known state. `ward cluster status` \
-         says what the nodes wait for.",
+        "The KMS does not serve yet, so the gateways start on their last known state. `ward \
+         cluster status` says what it waits for.",
     );
     for name in gateways {
         stack.start(name);
     }
-    status.any_ready(members).await;
+    answers.await;
+}
+
+/// Makes a request that a sealed cluster does not answer.
+async fn ask_as_edge(plan: &Plan, status: &StartupStatus) -> Result<(), Failure> {
+    join::enroll(plan, status, ProcessName::Edge).await?;
+    join::check_identity(plan, ProcessName::Edge).await?;
+
+    let edge = Client::open(plan.layout().identity(ProcessName::Edge))?;
+    edge.list_devices().await?;
+    Ok(())
 }
 
 async fn come_up(stack: &mut Stack, nodes: FoundNodes, last: &LastFailure) -> Result<(), Failure> {

@@ -31,7 +31,7 @@ impl World {
         }
 
         let name = if model.is_up { "up" } else { "node" };
-        let needs_ready_file = model.is_up && model.must_serve();
+        let needs_ready_file = model.is_up && model.must_serve() && !model.outage.is_sealed;
 
         let is_running = wait::within(2 * wait::DEADLINE, || {
             if self.processes.get_mut(name)?.exit_status().is_some() {
