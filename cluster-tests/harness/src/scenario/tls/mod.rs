@@ -74,7 +74,8 @@ fn expired(site: &mut Site, server: &AckServer) -> Vec<TestCredentials> {
         &["--role", "operator", "--id", "late"],
         &["--role", "operator", "--out", &out],
     );
-    site.enroll("late-1", "edge-0", None);
+    // Tunnels of a device without an offline allowance ignore the end of its certificate.
+    site.enroll("late-1", "edge-0", Some(3_600));
     // Nobody is there, which its certificate does not need.
     let route = RESULTS.route("late-1", free_address(), (server.address, "core-1"));
     site.start_gateway("edge-0", "edge", &route);
