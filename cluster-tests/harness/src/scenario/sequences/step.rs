@@ -117,7 +117,7 @@ pub enum Kind {
     /// A device gets another address. A device that had it gets the former one.
     #[strum(serialize = "address")]
     Address,
-    /// Parts of the hospital fail together, and are repaired. It may end with [`REBOOT`].
+    /// Parts of the hospital fail together, and are repaired. It may end with `reboot`.
     #[strum(serialize = "outage")]
     Outage,
     /// A copy of the single edge runs on another host, is switched off, and is confirmed as off.
