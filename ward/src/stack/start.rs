@@ -59,7 +59,7 @@ async fn serve_while_kms_is_late(stack: &mut Stack, members: &[ProcessName]) {
     let mut answers = pin!(async {
         status.any_ready(members).await;
         // A refusal is an answer too. The steps that follow report it.
-        drop(retry(&LastFailure::default(), || ask_as_edge(&plan, &status)).await);
+        drop(retry(&LastFailure::default(), || probe_as_edge(&plan, &status)).await);
     });
     if timeout(LATE_CLUSTER, &mut answers).await.is_ok() {
         return;
@@ -76,7 +76,7 @@ async fn serve_while_kms_is_late(stack: &mut Stack, members: &[ProcessName]) {
 }
 
 /// Makes a request that a sealed cluster does not answer.
-async fn ask_as_edge(plan: &Plan, status: &StartupStatus) -> Result<(), Failure> {
+async fn probe_as_edge(plan: &Plan, status: &StartupStatus) -> Result<(), Failure> {
     join::enroll(plan, status, ProcessName::Edge).await?;
     join::check_identity(plan, ProcessName::Edge).await?;
 
