@@ -43,6 +43,8 @@
 //!
 //! * Which core gateway is used: `edge/core_selector.rs`; their priorities: `config/cores.rs`
 //! * Whether a core gateway answers, and its rank for the next flow: `edge/core_health.rs`
+//! * Whether a route and each of its paths deliver: `delivery/`; probes of them: `edge/probes.rs`,
+//!   `core/probes.rs`; the report to the nodes: `process/control_plane/delivery.rs`
 //! * Which services a core gateway has: `core/services.rs`
 //! * When a flow moves to another thread: `flow/migration.rs`; to which one: `threads.rs`
 //! * Idle tunnels: `edge/pool.rs`
@@ -88,6 +90,7 @@ pub mod admission;
 pub mod buffers;
 pub mod config;
 pub mod core;
+mod delivery;
 pub mod drain;
 pub mod edge;
 pub mod firewall;

@@ -186,12 +186,12 @@ pub const FLOATING_PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// [`CORE_RETRY_MAX`].
 pub const CORE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-pub const CORE_RETRY_MAX: Duration = Duration::from_secs(30);
+pub const CORE_RETRY_MAX: Duration = Duration::from_secs(8);
 
 /// Devices return to a core that is there again within this time, each at a moment of its own.
 pub const CORE_RETURN_TIME: Duration = Duration::from_secs(30);
 
-/// How long a core that has refused a device's flow, and may take it later, comes after the others.
+/// How long a core that has failed for a route comes after the others, unless a probe passes.
 pub const CORE_REFUSAL_TIME: Duration = Duration::from_secs(30);
 
 /// How often an edge checks which cores are to be probed.
@@ -306,8 +306,17 @@ pub const DEVICE_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time an edge waits for the answer to OPEN.
 pub const OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// When an edge that has other cores checks whether its OPEN has reached the core at all.
-pub const OPEN_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// The least time between two probes of one path.
+pub const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Probes that an edge makes, and that a core plans for. Each costs both a handshake.
+pub const PROBES_PER_SECOND_MAX: u32 = 10;
+
+/// The longest pause between two probes that a core can demand.
+pub const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(3_600);
+
+/// A connection attempt that its peer gives up after so long counts as failed.
+pub const UNANSWERED_TIME_MIN: Duration = Duration::from_secs(2);
 
 /// Time that such a header may take. A proxy sends it at once.
 pub const PROXY_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -581,7 +590,8 @@ const _: () = assert!((REPLAY_KIB_MAX as usize) * 1024 < MEMORY_MIN_BYTES);
 const _: () = assert!(MEMORY_MIN_BYTES <= MEMORY_DEFAULT_BYTES);
 const _: () = assert!(UPSTREAM_CONNECT_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
 const _: () = assert!(LINGER_STALL_MAX.as_secs() + 5 < CORE_STALL_MAX.as_secs());
-const _: () = assert!(OPEN_CHECK_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
+const _: () = assert!(CORE_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
+const _: () = assert!(UNANSWERED_TIME_MIN.as_secs() < CORE_TIMEOUT.as_secs());
 const _: () = assert!(DEVICE_CONNECT_TIMEOUT.as_secs() < OFFER_ANSWER_TIMEOUT.as_secs());
 const _: () = assert!(OFFER_ANSWER_TIMEOUT.as_secs() < OFFER_TIMEOUT.as_secs());
 const _: () = assert!(OFFER_RETRY_NO_LISTENER_MAX.as_secs() < OFFER_TIMEOUT.as_secs());

@@ -58,6 +58,7 @@
 //! * When a route is in force: `api/routes/list.rs`
 //! * The check of a reverse route: `api/routes/reverse_check.rs`
 //! * Which changes would cut off life support: `paths/`
+//! * Whether the traffic of routes arrives, by the reports of gateways: `delivery/`
 //! * When a containment order is complete: `containment/`
 //! * Orders for plain text in an emergency: `api/policies/plaintext.rs`
 //! * What a member of an edge group sees: `api/member_scope.rs`
@@ -91,6 +92,7 @@ pub mod ca;
 pub mod config;
 mod containment;
 pub mod crypto;
+mod delivery;
 mod limits;
 mod listener;
 mod lockout;

@@ -281,6 +281,10 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::v1::ReportDeliveryRequest {
+const PATH: &'static str = "/ward.v1.RouteService/ReportDelivery";
+type Response = crate::v1::ReportDeliveryResponse;
+}
 impl Rpc for crate::v1::ListDocumentsRequest {
 const PATH: &'static str = "/ward.v1.DocumentService/ListDocuments";
 type Response = crate::v1::ListDocumentsResponse;

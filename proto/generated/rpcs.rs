@@ -41,6 +41,7 @@
     "/ward.v1.RouteService/ReportRoutes",
     "/ward.v1.RouteService/GetPortRules",
     "/ward.v1.RouteService/ReportSettings",
+    "/ward.v1.RouteService/ReportDelivery",
     "/ward.v1.DocumentService/ListDocuments",
     "/ward.v1.AccessService/ReviewAccess",
     "/ward.v1.AccessService/RecordView",

@@ -966,9 +966,13 @@ pub struct AnnounceRequest {
 #[prost(skip_debug)]
 pub struct AnnounceResponse {}
 /// Requests the status of the called node.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
-pub struct GetNodeStatusRequest {}
+pub struct GetNodeStatusRequest {
+    /// Requests `deliveries`, and says which routes they list.
+    #[prost(message, optional, tag = "1")]
+    pub delivery: ::core::option::Option<super::super::v1::DeliveryQuery>,
+}
 /// The called node.
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
@@ -1002,6 +1006,23 @@ pub struct GetNodeStatusResponse {
     /// The revoked and replaced identities that it has refused most recently.
     #[prost(message, repeated, tag = "9")]
     pub refused_identities: ::prost::alloc::vec::Vec<super::super::v1::RefusedIdentity>,
+    /// On request: the recent reports of gateways that it has received.
+    #[prost(message, repeated, tag = "10")]
+    pub deliveries: ::prost::alloc::vec::Vec<ReceivedDelivery>,
+}
+/// The last report that a node has received from a gateway.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReceivedDelivery {
+    /// The gateway id.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// Milliseconds since it was received.
+    #[prost(uint64, tag = "2")]
+    pub age_ms: u64,
+    /// With the requested routes only.
+    #[prost(message, optional, tag = "3")]
+    pub report: ::core::option::Option<super::super::v1::DeliveryReport>,
 }
 /// A gateway to which a node has granted a lease.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -4484,17 +4484,195 @@ pub mod join_service_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// The verdict on a route or reverse route, at the gateway that accepts its connections.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RouteDelivery {
+    /// The device id.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// The service's name.
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
+    /// The verdict.
+    #[prost(enumeration = "DeliveryState", tag = "3")]
+    pub state: i32,
+    /// Why it fails, such as `UPSTREAM_REFUSED`; or `DEVICE_CONTAINED`, or empty.
+    #[prost(string, tag = "4")]
+    pub reason: ::prost::alloc::string::String,
+    /// For how many milliseconds it has failed or been quiet; otherwise the age of the evidence.
+    #[prost(uint64, tag = "5")]
+    pub lasts_ms: u64,
+    /// Whether the gateway has seen a connection or a datagram of this route.
+    #[prost(bool, tag = "6")]
+    pub used: bool,
+    /// Whether the gateway's host lacks the floating address of the route.
+    #[prost(bool, tag = "7")]
+    pub passive: bool,
+    /// Whether its device is declared life support.
+    #[prost(bool, tag = "8")]
+    pub life_support: bool,
+    /// Of life support: milliseconds since the device last sent something; absent if it never has.
+    #[prost(uint64, optional, tag = "9")]
+    pub quiet_ms: ::core::option::Option<u64>,
+    /// Of life support: its usual pause in milliseconds; absent while that is not known.
+    #[prost(uint64, optional, tag = "10")]
+    pub usual_pause_ms: ::core::option::Option<u64>,
+    /// The paths that fail for a reason of their own.
+    #[prost(message, repeated, tag = "11")]
+    pub failing_paths: ::prost::alloc::vec::Vec<FailingPath>,
+    /// In a node's verdict: the gateway that it is from.
+    #[prost(string, tag = "12")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// In a node's verdict: whether the device is absent as planned.
+    #[prost(bool, tag = "13")]
+    pub absent: bool,
+}
+/// A core gateway through which a route does not get through.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FailingPath {
+    /// The core's id.
+    #[prost(string, tag = "1")]
+    pub core: ::prost::alloc::string::String,
+    /// Such as `UPSTREAM_UNREACHABLE`.
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+}
+/// What an edge gateway knows of a core that its routes use.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CoreContact {
+    /// The core's id.
+    #[prost(string, tag = "1")]
+    pub core: ::prost::alloc::string::String,
+    /// Whether it does not answer.
+    #[prost(bool, tag = "2")]
+    pub unreachable: bool,
+    /// The incarnation in its certificate; 0 before the first tunnel.
+    #[prost(uint32, tag = "3")]
+    pub incarnation: u32,
+}
+/// What one gateway has seen.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeliveryReport {
+    /// Its routes, except those of which nothing is known; those with a problem first.
+    #[prost(message, repeated, tag = "1")]
+    pub routes: ::prost::alloc::vec::Vec<RouteDelivery>,
+    /// Of an edge: its cores.
+    #[prost(message, repeated, tag = "2")]
+    pub cores: ::prost::alloc::vec::Vec<CoreContact>,
+    /// The number of its routes, listed or not.
+    #[prost(uint32, tag = "3")]
+    pub route_count: u32,
+}
+/// Which verdicts are requested. Those with a problem, and those of life support, always are.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DeliveryQuery {
+    /// Requests those of all routes, as far as they fit into an answer.
+    #[prost(bool, tag = "1")]
+    pub all_routes: bool,
+    /// Requests those of these devices; at most 1 000.
+    #[prost(string, repeated, tag = "2")]
+    pub device_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A gateway that could not take over from another.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SpareFault {
+    /// The gateway that has found it.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// The gateway that is no spare; it may be the same.
+    #[prost(string, tag = "2")]
+    pub spare: ::prost::alloc::string::String,
+    /// Such as `CORE_UNREACHABLE`, `CORE_NOT_LISTED`, or why a route fails there.
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
+    /// The number of routes concerned; 0 if it concerns the gateway as a whole.
+    #[prost(uint32, tag = "4")]
+    pub routes: u32,
+    /// The device of the first of them.
+    #[prost(string, tag = "5")]
+    pub device_id: ::prost::alloc::string::String,
+    /// The service of the first of them.
+    #[prost(string, tag = "6")]
+    pub service: ::prost::alloc::string::String,
+}
+/// A node's summary of the reports of all gateways.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ClusterDelivery {
+    /// One verdict for each requested route, ordered by device and service.
+    #[prost(message, repeated, tag = "1")]
+    pub routes: ::prost::alloc::vec::Vec<RouteDelivery>,
+    /// Ordered by gateway.
+    #[prost(message, repeated, tag = "2")]
+    pub spare_faults: ::prost::alloc::vec::Vec<SpareFault>,
+    /// The gateways without a recent report.
+    #[prost(string, repeated, tag = "3")]
+    pub unreported: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether any gateway has reported that it has a route.
+    #[prost(bool, tag = "4")]
+    pub has_routes: bool,
+}
+/// What is known of a route, or of one of its paths.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum DeliveryState {
+    /// There is no recent evidence.
+    Unspecified = 0,
+    /// A probe has passed the checks of the gateways. It does not reach the server.
+    Ready = 1,
+    /// A real flow has recently reached its destination, or is still open.
+    Delivering = 2,
+    /// Life support has sent nothing for several of its usual pauses. Only nodes send this state.
+    Quiet = 3,
+    /// All recent attempts have failed.
+    Failing = 4,
+}
+impl DeliveryState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "DELIVERY_STATE_UNSPECIFIED",
+            Self::Ready => "DELIVERY_STATE_READY",
+            Self::Delivering => "DELIVERY_STATE_DELIVERING",
+            Self::Quiet => "DELIVERY_STATE_QUIET",
+            Self::Failing => "DELIVERY_STATE_FAILING",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "DELIVERY_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "DELIVERY_STATE_READY" => Some(Self::Ready),
+            "DELIVERY_STATE_DELIVERING" => Some(Self::Delivering),
+            "DELIVERY_STATE_QUIET" => Some(Self::Quiet),
+            "DELIVERY_STATE_FAILING" => Some(Self::Failing),
+            _ => None,
+        }
+    }
+}
 /// Requests the status.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct GetClusterStatusRequest {
     /// Requests only the members' ids and addresses, as the serving node knows them. It then queries
     /// no other member, and lists them as unreachable. Older nodes answer with the whole status.
     #[prost(bool, tag = "1")]
     pub addresses_only: bool,
-    /// Also requests `security` and `route_counts`.
+    /// Also requests `security`, `route_counts` and `delivery`.
     #[prost(bool, tag = "2")]
     pub with_security: bool,
+    /// Requests `delivery`, and says which routes it lists.
+    #[prost(message, optional, tag = "3")]
+    pub delivery: ::core::option::Option<DeliveryQuery>,
 }
 /// A node.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4875,6 +5053,10 @@ pub struct GetClusterStatusResponse {
     /// Present while a route of declared life support has no path. Sent as `route_counts` is.
     #[prost(message, optional, tag = "30")]
     pub path_fault: ::core::option::Option<Assessment>,
+    /// Only on request, for nodes and for callers who may list routes; absent from nodes before 0.5.0.
+    /// Other operators get it without the names of devices and services.
+    #[prost(message, optional, tag = "31")]
+    pub delivery: ::core::option::Option<ClusterDelivery>,
 }
 /// The routes, reverse routes and services of the cluster, by their state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -8687,6 +8869,18 @@ pub struct ReportSettingsResponse {
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<Applied>,
 }
+/// Reports whether the caller's routes deliver.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportDeliveryRequest {
+    /// Replaces its former report.
+    #[prost(message, optional, tag = "1")]
+    pub report: ::core::option::Option<DeliveryReport>,
+}
+/// The node has the report.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReportDeliveryResponse {}
 /// Generated client implementations.
 pub mod route_service_client {
     #![allow(
@@ -8882,6 +9076,32 @@ pub mod route_service_client {
                 .insert(GrpcMethod::new("ward.v1.RouteService", "ReportSettings"));
             self.inner.unary(req, path, codec).await
         }
+        /// Reports whether the caller's routes deliver. The node that is called has it in memory until the
+        /// next report. Policies decide it as FollowRoutes.
+        pub async fn report_delivery(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportDeliveryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportDeliveryResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.RouteService/ReportDelivery",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.RouteService", "ReportDelivery"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -8930,6 +9150,15 @@ pub mod route_service_server {
             request: tonic::Request<super::ReportSettingsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ReportSettingsResponse>,
+            tonic::Status,
+        >;
+        /// Reports whether the caller's routes deliver. The node that is called has it in memory until the
+        /// next report. Policies decide it as FollowRoutes.
+        async fn report_delivery(
+            &self,
+            request: tonic::Request<super::ReportDeliveryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportDeliveryResponse>,
             tonic::Status,
         >;
     }
@@ -9175,6 +9404,51 @@ pub mod route_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportSettingsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.RouteService/ReportDelivery" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportDeliverySvc<T: RouteService>(pub Arc<T>);
+                    impl<
+                        T: RouteService,
+                    > tonic::server::UnaryService<super::ReportDeliveryRequest>
+                    for ReportDeliverySvc<T> {
+                        type Response = super::ReportDeliveryResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportDeliveryRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as RouteService>::report_delivery(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportDeliverySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -5,6 +5,7 @@
 //! secrets. The bodies of documents, [`documents::v1`], have both.
 
 mod assessment;
+mod delivery;
 mod disk_space;
 pub mod health;
 mod local_orders;

@@ -21,9 +21,9 @@ use net::identity::{FormerIncarnations, Lineage};
 use tokio::sync::Notify;
 
 pub(super) use self::local::LocalRestrictions;
-use super::DenyReason;
 use super::lease::{ForwardingLease, nanoseconds};
 use super::policies::{FlowAuthorizer, FlowTarget};
+use super::{Assessment, DenyReason};
 use crate::memory::MemoryUsage;
 use crate::{reporting, telemetry};
 
@@ -63,6 +63,7 @@ pub struct DeviceAccess {
     allowance_ns: AtomicU64,
     /// Outside the lock, since flows read it in each turn.
     is_life_support: AtomicBool,
+    is_critical: AtomicBool,
     /// Locked when a flow opens or ends and when an order comes, never for a flow's bytes.
     state: Mutex<State>,
     /// Notified when a flow that was to stop has stopped.
@@ -126,6 +127,7 @@ impl DeviceAccess {
             local,
             allowance_ns: AtomicU64::new(0),
             is_life_support: AtomicBool::new(false),
+            is_critical: AtomicBool::new(true),
             state: Mutex::default(),
             stopped,
             memory: Arc::default(),
@@ -200,6 +202,18 @@ impl DeviceAccess {
     /// Whether [`Self::admit`] would succeed now. No flow is registered or reported.
     pub(super) fn would_admit(&self, target: &FlowTarget) -> bool {
         self.permits(target) && self.check_lease().is_ok()
+    }
+
+    /// The device's criticality, and what [`Self::admit`] would answer now. `None` if the KMS does
+    /// not know the device.
+    pub(super) fn assess(&self, target: &FlowTarget) -> Option<Assessment> {
+        let state = self.state();
+        let containment = state.containment.as_ref()?;
+        let admission = self.rule(containment, target);
+        Some((
+            containment.criticality,
+            admission.and_then(|()| self.check_lease()),
+        ))
     }
 
     /// Lets a flow that is in go past the tunnel as well, in plain text.

@@ -24,6 +24,7 @@ mod tests;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
+use common::criticality::Criticality;
 use common::error::Error;
 use common::generation::Generation;
 use common::ids::{DeviceId, ServiceName};
@@ -31,7 +32,7 @@ pub use device::{ContainmentState, DeviceAccess, FlowGuard};
 use kms_client::model::ContainLevel;
 pub use lease::{ForwardingLease, PendingLease};
 pub use limits::{FlowLimits, FlowPermit};
-use net::identity::{CertificateInfo, FormerIncarnations};
+use net::identity::{CertificateInfo, FormerIncarnations, Lineage};
 pub use orders::OrderId;
 pub use policy_ends::PolicyEnds;
 use protocols::protocol::Protocol;
@@ -116,6 +117,9 @@ pub enum DenyReason {
     /// An operator has ended the flows that use a former version of its route or service.
     RouteChanged,
 }
+
+/// A device's criticality, and whether one of its flows would be admitted.
+pub(crate) type Assessment = (Criticality, Result<(), DenyReason>);
 
 impl DenyReason {
     /// The reason as frames, logs and metrics contain it.
@@ -205,6 +209,25 @@ impl DeviceTable {
             protocol,
             plaintext: false,
         })
+    }
+
+    /// As [`Self::admit`], but no flow is registered or reported. `None` for an unknown device.
+    pub(crate) fn assess(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+        protocol: Protocol,
+    ) -> Option<Assessment> {
+        self.find(device)?.assess(&FlowTarget {
+            service: service.clone(),
+            protocol,
+            plaintext: false,
+        })
+    }
+
+    /// Whether flows over a tunnel with this certificate would be refused.
+    pub(crate) fn refuses_tunnel(&self, lineage: &Lineage) -> bool {
+        self.0.former.refuses(lineage) || self.refuses_edge(lineage)
     }
 
     /// Applies the policies that decide flows, and cuts what they permit no longer. Returns whether

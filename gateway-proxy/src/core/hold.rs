@@ -20,7 +20,7 @@ use crate::limits::{
 use crate::memory::MemoryReservation;
 use crate::socket::{LocalConnection, fd_pressure};
 use crate::tunnel::Tunnel;
-use crate::tunnel::frame::{ControlFrame, FlowNumber};
+use crate::tunnel::frame::{ControlFrame, FlowNumber, Outcome, Reach};
 
 /// A flow whose server was not reached.
 pub(super) struct Held<'a> {
@@ -56,6 +56,9 @@ impl Held<'_> {
         tracing::info!(flow = %self.info.flow, device = %self.info.device,
             service = %self.info.service, reason = %refused, bytes,
             "server unreachable and the device has closed the connection; holding what it sent");
+
+        let holding = Reach::Failed(refused.as_str().to_owned());
+        tunnel.queue_outcome(self.number, Outcome::of(holding));
 
         // An error is ignored: the data is here, and can be delivered without the tunnel.
         tunnel

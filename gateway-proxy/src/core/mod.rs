@@ -2,6 +2,7 @@
 //! `run` calls [`serve`] on each data thread.
 
 mod hold;
+mod probes;
 mod report;
 mod resume_registry;
 mod reverse;
@@ -24,10 +25,12 @@ use services::ServiceMap;
 pub use services::Services;
 use tokio::sync::Semaphore;
 
+use self::probes::ProbeSchedule;
 use self::resume_registry::ResumeRegistry;
 use self::reverse_tunnels::ReverseTunnels;
 use crate::admission::{Admission, DeviceTable};
 use crate::config::{CoreConfig, ReverseListener};
+use crate::delivery::RouteTracker;
 use crate::drain::Drain;
 use crate::flow::reject::Rejecter;
 use crate::limits::{HANDSHAKES_MAX, HANDSHAKES_PER_ADDRESS_MAX, TUNNELS_MAX};
@@ -45,6 +48,7 @@ pub struct CoreContext {
     admission: Admission,
     offers: Arc<ReverseTunnels>,
     resumable: Arc<ResumeRegistry>,
+    probes: Arc<ProbeSchedule>,
     rejecter: Rejecter,
     tunnels: Arc<Semaphore>,
     pub(crate) new_tunnels: NewTunnels,
@@ -83,6 +87,7 @@ impl CoreContext {
             new_tunnels: NewTunnels::default(),
             offers: Arc::new(ReverseTunnels::new(&config.reverse)),
             resumable: Arc::new(ResumeRegistry::new(timeouts.resume_hold)),
+            probes: Arc::default(),
             rejecter: Rejecter::new(timeouts.refusal),
             tunnels: Arc::new(Semaphore::new(TUNNELS_MAX)),
             own: Arc::new(own),
@@ -103,6 +108,11 @@ impl CoreContext {
     pub fn apply(&self, next: PreparedServices) {
         self.services.replace(next.services);
         self.offers.replace(&next.reverse);
+    }
+
+    /// Those of the reverse routes, each with whether an edge offers a tunnel for it now.
+    pub(crate) fn refresh_trackers(&self) -> Vec<Arc<RouteTracker>> {
+        self.offers.refresh_trackers()
     }
 
     /// The incarnations to record in the archive: those that are not the first of their id.

@@ -39,7 +39,7 @@ pub(super) fn not_admitted(services: &Services, device: &DeviceId, open: &Open, 
             return refusal.permitting(service.sources_of(device));
         }
         // Otherwise it is a policy.
-        if why == RejectReason::Denied && services.find(device, open).err() == Some(why) {
+        if why == RejectReason::Denied && services.lacks(device, open) {
             refusal.detail = if service.devices.contains(device) {
                 format!(
                     "the service speaks {}, not {}",

@@ -6,7 +6,7 @@
 //!  server ──▶ listener ──▶ admission ──▶ offers ──▶ a tunnel's task: OPEN ──▶ edge
 //! ```
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use archive::tap::FlowInfo;
@@ -20,12 +20,13 @@ use super::reverse_tunnels::{EdgeKey, OfferError, ServerFlow, TunnelOffer};
 use super::{CoreContext, device_of, report};
 use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
 use crate::config::ReverseListener;
+use crate::delivery::{Cause, PathUse};
 use crate::drain::Drain;
 use crate::flow::registry::FlowRecord;
 use crate::flow::reject::FirstBytes;
 use crate::flow::serve::{ConnectError, Recording, forward, not_opened};
 use crate::flow::{FlowEnd, FlowParts, LocalSide};
-use crate::limits::{OFFER_FAILOVER_TIMEOUT, OFFER_IDLE_TIMEOUT};
+use crate::limits::{OFFER_FAILOVER_TIMEOUT, OFFER_IDLE_TIMEOUT, UNANSWERED_TIME_MIN};
 use crate::reporting::LocalPeer;
 use crate::socket::listener::{self, Listener};
 use crate::socket::{LocalConnection, LocalOptions};
@@ -46,7 +47,7 @@ pub async fn listen(
             () = drain.started() => break,
         };
         if !reverse.from.contains(accepted.source.ip()) {
-            report::server_not_permitted(&reverse, accepted.source.ip());
+            refuse_source(&shared, &reverse, accepted.source.ip());
             listener::reset_denied(accepted, Some((&reverse.device, &reverse.service)));
             continue;
         }
@@ -61,6 +62,14 @@ pub async fn listen(
         sys::task::spawn_connection("reverse flow", async move {
             open_flow(&shared, &reverse, accepted, task, &drain).await;
         });
+    }
+}
+
+/// Reports an address that the listener does not permit.
+pub(super) fn refuse_source(shared: &CoreContext, reverse: &ReverseListener, source: IpAddr) {
+    report::server_not_permitted(reverse, source);
+    if let Some(tracker) = shared.offers.tracker(&reverse.device, &reverse.service) {
+        tracker.source_refused(source);
     }
 }
 
@@ -88,6 +97,11 @@ pub(super) async fn open_flow(
         service: open.service.clone(),
         incarnations: None,
     };
+    let began = sys::clock::monotonic();
+    if let Some(tracker) = shared.offers.tracker(&info.device, &info.service) {
+        tracker.source_accepted(source);
+    }
+
     let admission = &shared.admission;
     let admitted = admission.admit(&info.device, &info.service, info.protocol, || Ok(()));
     match admitted {
@@ -96,6 +110,7 @@ pub(super) async fn open_flow(
                 local,
                 open,
                 info,
+                began,
                 until: Instant::now() + shared.timeouts.offer,
                 refused_by: Vec::new(),
                 refusal: None,
@@ -105,7 +120,10 @@ pub(super) async fn open_flow(
             });
             dispatch(shared, request, drain).await;
         }
-        Err(reason) => reject(shared, local, (&open, info), task, reason),
+        Err(reason) => {
+            record_failure(shared, &info, reason.into(), began);
+            reject(shared, local, (&open, info), task, reason);
+        }
     }
 }
 
@@ -221,7 +239,7 @@ async fn serve(
     drain: &Drain,
 ) -> Option<Box<Tunnel>> {
     if let Err(unwanted) = request.check() {
-        abandon(&request, unwanted);
+        abandon(shared, &request, unwanted);
         return Some(tunnel);
     }
     // Where the edge is revoked, or no longer serves the device, another one may.
@@ -246,7 +264,7 @@ async fn serve(
     match answered {
         Err(unwanted) => {
             tunnel.abort(number, unwanted.abort_reason(LocalSide::Upstream));
-            abandon(&request, unwanted);
+            abandon(shared, &request, unwanted);
             None
         }
         Ok(Ok(OpenResponse::Accepted)) => run(shared, tunnel, number, request).await,
@@ -304,14 +322,7 @@ async fn open(
     request: &ServerFlow,
 ) -> Result<OpenResponse, TunnelError> {
     tunnel.queue(number, &ControlFrame::Open(request.open.clone()))?;
-    let answer = async {
-        loop {
-            if let Some(answer) = tunnel.inbox.flow().and_then(|flow| flow.answer.clone()) {
-                return Ok(answer);
-            }
-            tunnel.read_more().await?;
-        }
-    };
+    let answer = tunnel.answer_of_peer();
     let until = request
         .until
         .max(Instant::now() + shared.timeouts.offer_answer);
@@ -362,6 +373,12 @@ async fn run(
         side: LocalSide::Upstream,
         peer,
     };
+
+    // An edge accepts a connection only when it has reached the device.
+    let tracker = shared.offers.tracker(&recording.info.device, &open.service);
+    let mut path = tracker.map(|tracker| PathUse::new(&tracker, 0));
+    path.iter_mut().for_each(|path| path.accepted(true));
+
     let parts = FlowParts {
         local: &mut local,
         tunnel: &mut tunnel,
@@ -369,6 +386,7 @@ async fn run(
         guard: &admitted.guard,
         replay_kib: open.replay_kib,
         next_tunnel: &mut resumable,
+        path: path.as_deref_mut(),
     };
     let report = forward(parts, record, &recording).await;
     let usable = report.leave(tunnel, LocalSide::Upstream).usable();
@@ -397,16 +415,26 @@ async fn dispatch(shared: &CoreContext, request: Box<ServerFlow>, drain: &Drain)
         Ok(()) => {}
         Err((request, ConnectError::Rejected(reason))) => reject_flow(shared, *request, reason),
         Err((request, ConnectError::Abandoned(ending))) => {
-            abandon(&request, ending);
+            abandon(shared, &request, ending);
         }
     }
 }
 
-fn abandon(request: &ServerFlow, ending: FlowEnd) {
+fn record_failure(shared: &CoreContext, info: &FlowInfo, cause: Cause, began: std::time::Instant) {
+    if let Some(tracker) = shared.offers.tracker(&info.device, &info.service) {
+        tracker.failed(cause, began);
+    }
+}
+
+fn abandon(shared: &CoreContext, request: &ServerFlow, ending: FlowEnd) {
+    if matches!(ending, FlowEnd::LocalLost(_)) && request.began.elapsed() >= UNANSWERED_TIME_MIN {
+        record_failure(shared, &request.info, Cause::NO_ANSWER, request.began);
+    }
     not_opened(&request.info, &request.open, FlowNumber::CONNECTION, ending);
 }
 
 fn reject_flow(shared: &CoreContext, request: ServerFlow, reason: RejectReason) {
+    record_failure(shared, &request.info, reason.into(), request.began);
     let ServerFlow {
         local,
         open,

@@ -4,8 +4,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use super::reverse::open_flow;
-use super::{CoreContext, report};
+use super::CoreContext;
+use super::reverse::{open_flow, refuse_source};
 use crate::config::ReverseListener;
 use crate::drain::Drain;
 use crate::socket::LocalConnection;
@@ -64,6 +64,6 @@ impl Router for ServerRouter {
     }
 
     fn report_denied(&self, source: IpAddr) {
-        report::server_not_permitted(&self.reverse, source);
+        refuse_source(&self.shared, &self.reverse, source);
     }
 }

@@ -18,6 +18,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 use crate::admission::AdmittedFlow;
 use crate::admission::refusal::RejectReason;
 use crate::config::ReverseListener;
+use crate::delivery::RouteTracker;
 use crate::drain::Drain;
 use crate::flow::FlowEnd;
 use crate::flow::serve::ConnectError;
@@ -27,7 +28,13 @@ use crate::tunnel::frame::Open;
 
 /// Every reverse route of a core, shared by its data threads. All are replaced at once.
 #[derive(Debug)]
-pub(super) struct ReverseTunnels(ArcSwap<HashMap<(DeviceId, ServiceName), Arc<TunnelQueue>>>);
+pub(super) struct ReverseTunnels(ArcSwap<HashMap<(DeviceId, ServiceName), ReverseEntry>>);
+
+#[derive(Clone, Debug)]
+struct ReverseEntry {
+    waiting: Arc<TunnelQueue>,
+    tracker: Arc<RouteTracker>,
+}
 
 /// The tunnels that wait for a connection to one device's server.
 #[derive(Debug, Default)]
@@ -82,6 +89,7 @@ pub(super) struct ServerFlow {
     pub(super) local: LocalConnection,
     pub(super) open: Open,
     pub(super) info: FlowInfo,
+    pub(super) began: std::time::Instant,
     /// Until then it may be assigned to a tunnel, to another one if the first was dead.
     pub(super) until: Instant,
     /// The edges that have refused it, and the last reason.
@@ -113,15 +121,21 @@ impl ReverseTunnels {
         let former = self.0.load_full();
         let entry = |listener: &Arc<ReverseListener>| {
             let key = (listener.device.clone(), listener.service.clone());
-            let waiting = former.get(&key).cloned().unwrap_or_default();
-            (key, waiting)
+            let known = former.get(&key);
+            let waiting = known.map(|it| Arc::clone(&it.waiting)).unwrap_or_default();
+
+            let tracker = known.map(|it| Arc::clone(&it.tracker));
+            let tracker = tracker.filter(|it| it.protocol() == listener.protocol);
+            let new = || RouteTracker::new(&key.0, &key.1, listener.protocol, Vec::new());
+            let tracker = tracker.unwrap_or_else(new);
+            (key, ReverseEntry { waiting, tracker })
         };
         let now: HashMap<_, _> = listeners.iter().map(entry).collect();
         let now = Arc::new(now);
         self.0.store(Arc::clone(&now));
-        for (key, waiting) in former.iter() {
+        for (key, entry) in former.iter() {
             if !now.contains_key(key) {
-                waiting.end();
+                entry.waiting.end();
             }
         }
     }
@@ -227,9 +241,34 @@ impl ReverseTunnels {
         Instant::now() < request.until && waiting.is_some_and(|it| it.has_edge_except(&excluded))
     }
 
+    pub(super) fn tracker(
+        &self,
+        device: &DeviceId,
+        service: &ServiceName,
+    ) -> Option<Arc<RouteTracker>> {
+        let key = (device.clone(), service.clone());
+        Some(Arc::clone(&self.0.load().get(&key)?.tracker))
+    }
+
+    /// An edge checks each tunnel that it offers every few seconds, so an offer counts as a probe.
+    pub(super) fn refresh_trackers(&self) -> Vec<Arc<RouteTracker>> {
+        let now = sys::clock::monotonic();
+        let refresh = |entry: &ReverseEntry| {
+            let is_offered = entry.waiting.has_edge_except(&[]);
+            let outage = (!is_offered).then_some(RejectReason::EdgeUnreachable);
+
+            entry.tracker.set_outage(0, outage, now);
+            if is_offered {
+                entry.tracker.tunnel_offered(now);
+            }
+            Arc::clone(&entry.tracker)
+        };
+        self.0.load().values().map(refresh).collect()
+    }
+
     fn find(&self, device: &DeviceId, service: &ServiceName) -> Option<Arc<TunnelQueue>> {
         let key = (device.clone(), service.clone());
-        self.0.load().get(&key).cloned()
+        Some(Arc::clone(&self.0.load().get(&key)?.waiting))
     }
 }
 

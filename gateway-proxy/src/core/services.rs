@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
+use crate::delivery::{HostContacts, ServerContact};
 use crate::drain::Drain;
 use crate::flow::loops::LoopCheck;
 use crate::flow::serve::ConnectTarget;
@@ -35,6 +36,7 @@ pub(super) struct ResolvedService {
     pub(super) tls: Option<Arc<ServiceTlsConnector>>,
     /// Notified whenever it is reached.
     pub(super) reached: Arc<Notify>,
+    pub(super) contact: ServerContact,
     /// Starts when the service is changed or removed, which ends its UDP sessions.
     sessions: Drain,
 }
@@ -66,8 +68,31 @@ impl Services {
         Some(Arc::clone(&self.0.load().get(name)?.service))
     }
 
+    /// Whether this core's own table is why it refuses a flow as `DENIED`: the service has another
+    /// protocol here, or lacks the device.
+    pub(super) fn lacks(&self, device: &DeviceId, open: &Open) -> bool {
+        self.find(device, open).err() == Some(RejectReason::Denied)
+    }
+
     /// The service that a device may reach with this flow.
     pub(super) fn find(
+        &self,
+        device: &DeviceId,
+        open: &Open,
+    ) -> Result<ResolvedService, RejectReason> {
+        let known = self.find_for_any_source(device, open)?;
+
+        // The device address that the edge reports is trusted within these networks.
+        let from = known.service.sources_of(device);
+        let may_have = |source: SocketAddr| from.contains(source.ip());
+        if !from.is_everywhere() && !open.source.is_some_and(may_have) {
+            return Err(RejectReason::SourceDenied);
+        }
+        Ok(known)
+    }
+
+    /// For a probe of a device whose address is not known yet.
+    pub(super) fn find_for_any_source(
         &self,
         device: &DeviceId,
         open: &Open,
@@ -84,12 +109,6 @@ impl Services {
         }
         if protocol == Protocol::Tls && !service.speaks_tls() {
             return Err(RejectReason::UpstreamTls);
-        }
-        // The device address that the edge reports is trusted within these networks.
-        let from = service.sources_of(device);
-        let may_have = |source: SocketAddr| from.contains(source.ip());
-        if !from.is_everywhere() && !open.source.is_some_and(may_have) {
-            return Err(RejectReason::SourceDenied);
         }
         Ok(known.clone())
     }
@@ -109,6 +128,7 @@ impl ResolvedService {
             max_delay_ms: self.service.max_delay_ms,
             source: open.source.filter(|_| self.service.preserve_source),
             ends: vec![drain.clone(), self.sessions.clone()],
+            contact: self.contact.clone(),
             report_unreachable: {
                 let device = device.clone();
                 let service = self.service.name.clone();
@@ -153,8 +173,17 @@ impl ResolvedService {
 
 /// What is verified as before keeps the files that are in use.
 fn by_name(config: &CoreConfig, before: &ServiceMap) -> ServiceMap {
+    let host_of = |service: &Service| service.upstream.host().to_ascii_lowercase();
+    let known = before.values();
+    let known = known.map(|it| (host_of(&it.service), Arc::clone(it.contact.host())));
+    let mut hosts: HashMap<_, Arc<HostContacts>> = known.collect();
+
     let services = config.services.iter();
     let entry = |service: &Service| {
+        let host = Arc::clone(hosts.entry(host_of(service)).or_default());
+        let key = (service.name.clone(), service.upstream.port());
+        let contact = ServerContact::new(host, key, service.protocol.is_udp());
+
         let former = before.get(&service.name);
         let reached = former.map(|known| Arc::clone(&known.reached));
         let unchanged = former.filter(|known| known.has_sessions_of(service));
@@ -168,6 +197,7 @@ fn by_name(config: &CoreConfig, before: &ServiceMap) -> ServiceMap {
         let known = ResolvedService {
             service,
             tls,
+            contact,
             reached: reached.unwrap_or_default(),
             sessions: unchanged.map(|it| it.sessions.clone()).unwrap_or_default(),
         };

@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use archive::tap::FlowInfo;
 use common::ids::{DeviceId, FlowId};
@@ -16,7 +16,7 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use super::hold::Held;
 use super::resume_registry::{ArrivedTunnel, ResumeCommand, ResumeRequest};
 use super::services::ResolvedService;
-use super::{CoreContext, device_of, report, reverse};
+use super::{CoreContext, device_of, probes, report, reverse};
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
@@ -25,12 +25,13 @@ use crate::flow::serve::{
     ConnectError, ConnectTarget, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
     connect_for_peer, reject, serve_opened,
 };
-use crate::flow::{LocalSide, loops};
-use crate::limits::REFUSAL_LINES_MAX;
+use crate::flow::{FlowEnd, LocalSide, loops};
+use crate::limits::{REFUSAL_LINES_MAX, UNANSWERED_TIME_MIN};
 use crate::reporting::LocalPeer;
+use crate::socket::LocalConnection;
 use crate::socket::listener::IncomingConnection;
 use crate::telemetry;
-use crate::tunnel::frame::{FlowNumber, Resume, ResumeKey};
+use crate::tunnel::frame::{FlowNumber, Outcome, Reach, Resume, ResumeKey};
 use crate::tunnel::{Tunnel, TunnelError, TunnelRequest, handshake};
 
 /// Performs the handshake. `None` where that is refused or fails.
@@ -118,6 +119,11 @@ async fn serve_flows(
             request = tunnel.next_request() => match request? {
                 TunnelRequest::Flow(number, open) => (number, *open),
 
+                TunnelRequest::Probe(number, open) => {
+                    probes::answer(shared, certificate, &mut tunnel, number, &open)?;
+                    continue;
+                }
+
                 // The edge offers this tunnel for connections from a server to the device.
                 TunnelRequest::Offer(service) => {
                     // Boxed, so that only such tunnels need the memory for it.
@@ -181,17 +187,11 @@ async fn serve_flow(
 ) -> Result<FinishedFlow, RejectedFlow<Box<OpenedFlow>>> {
     let (device, admitted, service) = match admit(shared, certificate, &mut opened) {
         Ok(admitted) => admitted,
-        Err(reason) => {
-            if let Some(device) = device_of(certificate) {
-                report::not_admitted(&shared.services, &device, &opened.open, reason);
-            }
-            let connection = opened;
-            return Err(RejectedFlow { reason, connection });
-        }
+        Err(reason) => return Err(not_admitted(shared, certificate, opened, reason)),
     };
 
-    // The flow must be resumable before the server is connected. An edge sends the device's first
-    // bytes without waiting for an answer, so it cannot start again if the tunnel is lost now.
+    // The flow must be resumable before the server is connected. An edge may send the device's
+    // first bytes without waiting for an answer, and then cannot start again elsewhere.
     let mut resumable = shared.resumable.register(&device, &opened.open);
 
     let recording = Recording {
@@ -211,6 +211,27 @@ async fn serve_flow(
     let connected = Box::pin(connect(shared, &service, info, &mut opened, guard, drain)).await;
 
     serve_opened(admitted, opened, connected, &recording, &mut resumable).await
+}
+
+/// Reports a flow that is refused, and tells the edge if another core might accept it.
+fn not_admitted(
+    shared: &CoreContext,
+    certificate: &CertificateInfo,
+    mut opened: Box<OpenedFlow>,
+    reason: RejectReason,
+) -> RejectedFlow<Box<OpenedFlow>> {
+    let device = device_of(certificate);
+    if let Some(device) = &device {
+        report::not_admitted(&shared.services, device, &opened.open, reason);
+    }
+
+    let reach = probes::reach_of_refusal(shared, device.as_ref(), &opened.open, reason);
+    opened
+        .tunnel
+        .queue_outcome(opened.number, Outcome::of(reach));
+
+    let connection = opened;
+    RejectedFlow { reason, connection }
 }
 
 /// Decides whether this core gateway accepts a flow that an edge gateway has opened. The device is
@@ -276,7 +297,9 @@ async fn connect(
     };
 
     let report_failure = |failure| report::not_connected(&info.device, open, failure);
+    let began = sys::clock::monotonic();
     let mut connected = connect_for_peer(target(), tunnel, guard, report_failure).await;
+    record_failure(service, &connected, began);
 
     if let Err(ConnectError::Rejected(reason)) = connected
         && may_hold(reason, open.protocol)
@@ -292,10 +315,17 @@ async fn connect(
 
         // Holding has already sent OPEN_OK to the edge, which must not be sent twice.
         opened.is_answered = connected.is_ok();
+        if opened.is_answered {
+            tunnel.queue_outcome(opened.number, Outcome::of(Reach::Reached));
+        }
     }
 
     if let Ok(server) = &connected {
         report::connected(info, server);
+
+        if !server.is_udp() {
+            service.contact.reached(sys::clock::monotonic());
+        }
 
         // The server is up, so other flows that are held for it can retry at once.
         service.reached.notify_waiters();
@@ -311,6 +341,26 @@ async fn connect(
     }
 
     connected.map(Box::new).map_err(Box::new)
+}
+
+/// Remembers for probes and UDP sessions that a server was not reached.
+fn record_failure(
+    service: &ResolvedService,
+    connected: &Result<LocalConnection, ConnectError>,
+    began: Instant,
+) {
+    let now = sys::clock::monotonic();
+    let reason = match connected {
+        Err(ConnectError::Rejected(reason)) => *reason,
+        // An edge with another core does not wait for the timeout.
+        Err(ConnectError::Abandoned(FlowEnd::TunnelLost(_)))
+            if now >= began + UNANSWERED_TIME_MIN =>
+        {
+            RejectReason::UpstreamUnreachable
+        }
+        Ok(_) | Err(ConnectError::Abandoned(_)) => return,
+    };
+    service.contact.failed(reason, now);
 }
 
 /// Whether a device may have left before it learns of this rejection. One that always waits for an

@@ -6,15 +6,15 @@
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::pin;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use common::backoff::{Backoff, jitter};
 use common::ids::{DeviceId, GatewayId};
 use metrics::gauge;
+use routes::delivery::CoreContact;
 use serde::{Deserialize, Serialize};
-
 use tokio::sync::Semaphore;
 
 use super::dial::DialError;
@@ -38,6 +38,8 @@ pub struct CoreHealth {
     failures: AtomicU64,
     probed_at: Mutex<Option<Instant>>,
     pings: AtomicU64,
+    /// In the certificate of its last tunnel; 0 before that.
+    incarnation: AtomicU32,
     /// Permits for the spare tunnels that are being made, of all devices.
     pub(super) spare_dials: Semaphore,
 }
@@ -77,6 +79,7 @@ impl CoreHealth {
             failures: AtomicU64::new(0),
             probed_at: Mutex::default(),
             pings: AtomicU64::new(0),
+            incarnation: AtomicU32::new(0),
             spare_dials: Semaphore::new(SPARE_DIALS_MAX),
         })
     }
@@ -147,6 +150,22 @@ impl CoreHealth {
 
     pub(super) fn has_answered(&self, since: Instant) -> bool {
         self.lock_state().has_answered(since)
+    }
+
+    pub(super) fn record_incarnation(&self, tunnel: &mut Tunnel) {
+        let lineage = tunnel.lineage().ok();
+        if let Some(gateway) = lineage.as_ref().and_then(|it| it.gateway()) {
+            self.incarnation.store(gateway.number, Ordering::Relaxed);
+        }
+    }
+
+    /// The core as the nodes are told of it.
+    pub(super) fn contact(&self) -> CoreContact {
+        CoreContact {
+            core: self.core.id.to_string(),
+            is_unreachable: self.lock_state().away.is_some(),
+            incarnation: self.incarnation.load(Ordering::Relaxed),
+        }
     }
 
     /// Counts a flow that the core forwards.
@@ -302,7 +321,7 @@ pub(super) enum HealthRank {
     Healthy,
     /// It is there again, and this device stays with another for a moment longer.
     Recovering,
-    /// It has just refused a flow of this device.
+    /// It has just failed for this route.
     Rejecting,
     Away,
 }
@@ -466,7 +485,7 @@ mod tests {
             }
             pauses.push((now - begun).as_secs());
         }
-        assert_eq!(pauses, [1, 2, 4, 8, 16, 30, 30, 30]);
+        assert_eq!(pauses, [1, 2, 4, 8, 8, 8, 8, 8]);
         assert_eq!(core.answered(now, now), Some(now - start));
         assert!(!core.is_due(now + CORE_PROBE_INTERVAL / 2));
         assert!(core.is_due(now + CORE_PROBE_INTERVAL));

@@ -1,30 +1,45 @@
 //! Selects the core for a device's next flow: the first of those that it prefers, as long as that
-//! answers. Called by [`super::forward`] for each flow, and again when a core does not accept it.
+//! delivers for the route. Called by [`super::forward`] for each flow, and again when a core does not accept it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::core_health::{CoreHealth, HealthRank};
+use super::hold_queue::HoldQueue;
 use super::pool::TunnelPool;
-use crate::flow::OpenOptions;
+use crate::delivery::RouteTracker;
+use crate::flow::{EarlyEnd, OpenOptions};
 use crate::limits::{CORE_TIMEOUT, CORES_MAX};
 
 /// The cores of a route on one data thread, in the order in which its device prefers them.
 #[derive(Clone)]
-pub(super) struct CoreSelector(Arc<[Arc<TunnelPool>]>);
+pub(super) struct CoreSelector(Arc<RouteCores>);
+
+struct RouteCores {
+    pools: Vec<Arc<TunnelPool>>,
+    tracker: Arc<RouteTracker>,
+    /// The messages that wait for one of them.
+    held: Arc<HoldQueue>,
+}
 
 /// The cores that a flow was not offered to yet.
 pub(super) struct Candidates<'a> {
-    pools: &'a [Arc<TunnelPool>],
+    cores: &'a RouteCores,
     /// A bit for each that was.
     tried: u32,
     /// One of them had all the time of a handshake.
     had_full_timeout: bool,
+    /// The first that was given up early. It gets all its time if no other accepts the flow, so
+    /// that a second core makes no failure worse.
+    interrupted: Option<u8>,
+    has_returned: bool,
 }
 
 /// The core that a flow is offered to next.
 pub(super) struct Candidate<'a> {
     pub(super) pool: &'a Arc<TunnelPool>,
+    /// Its position among the route's paths.
+    pub(super) path: usize,
     /// The time that a tunnel to it may take.
     pub(super) timeout: Duration,
     pub(super) options: OpenOptions,
@@ -33,8 +48,25 @@ pub(super) struct Candidate<'a> {
 const _: () = assert!(CORES_MAX <= u32::BITS as usize);
 
 impl CoreSelector {
-    pub(super) fn new(pools: impl IntoIterator<Item = Arc<TunnelPool>>) -> Self {
-        Self(pools.into_iter().collect())
+    pub(super) fn new(
+        pools: impl IntoIterator<Item = Arc<TunnelPool>>,
+        tracker: Arc<RouteTracker>,
+        held: Arc<HoldQueue>,
+    ) -> Self {
+        let pools = pools.into_iter().collect();
+        Self(Arc::new(RouteCores {
+            pools,
+            tracker,
+            held,
+        }))
+    }
+
+    pub(super) fn held(&self) -> &Arc<HoldQueue> {
+        &self.0.held
+    }
+
+    pub(super) fn tracker(&self) -> &Arc<RouteTracker> {
+        &self.0.tracker
     }
 
     /// Has the other cores probed.
@@ -45,6 +77,7 @@ impl CoreSelector {
     /// Whether one of them is not known to be away.
     pub(super) fn is_any_there(&self) -> bool {
         self.0
+            .pools
             .iter()
             .any(|pool| pool.connector().rank() < HealthRank::Away)
     }
@@ -55,59 +88,117 @@ impl CoreSelector {
     }
 
     fn others(&self, than: &Arc<TunnelPool>) -> impl Iterator<Item = &Arc<CoreHealth>> {
-        let others = self.0.iter().filter(move |pool| !Arc::ptr_eq(pool, than));
+        let others = self
+            .0
+            .pools
+            .iter()
+            .filter(move |pool| !Arc::ptr_eq(pool, than));
         others.map(|pool| pool.connector().health())
     }
 
     /// Those that a new flow can be offered to: all.
     pub(super) fn untried(&self) -> Candidates<'_> {
         Candidates {
-            pools: &self.0,
+            cores: &self.0,
             tried: 0,
             had_full_timeout: false,
+            interrupted: None,
+            has_returned: false,
+        }
+    }
+}
+
+impl RouteCores {
+    fn rank(&self, path: usize) -> HealthRank {
+        let rank = self.pools[path].connector().rank();
+        if self.pools.len() > 1 && self.tracker.is_avoided(path) {
+            rank.max(HealthRank::Rejecting)
+        } else {
+            rank
         }
     }
 }
 
 impl<'a> Candidates<'a> {
-    /// The untried cores, each with its position, by which equal ones are ordered.
-    fn ranked(&self) -> impl Iterator<Item = (HealthRank, usize, &'a Arc<TunnelPool>)> + use<'a> {
-        let tried = self.tried;
-        let untried = self.pools.iter().enumerate();
-        let untried = untried.filter(move |(at, _)| tried & (1 << at) == 0);
-        untried.map(|(at, pool)| (pool.connector().rank(), at, pool))
-    }
-}
+    /// The next core. `must_hold_back` if the flow sends nothing before it is accepted even where
+    /// there is no other.
+    pub(super) fn next(&mut self, must_hold_back: bool) -> Option<Candidate<'a>> {
+        let has_others = self.cores.pools.len() > 1;
+        let holds_back = must_hold_back || has_others;
+        let best = self.ranked().min();
 
-impl<'a> Iterator for Candidates<'a> {
-    type Item = Candidate<'a>;
+        let is_another_there = best.is_some_and(|(rank, _)| rank < HealthRank::Away);
+        if !is_another_there && let Some(path) = self.return_to_interrupted() {
+            return Some(self.candidate(path, true, holds_back, EarlyEnd::Never));
+        }
 
-    fn next(&mut self) -> Option<Candidate<'a>> {
-        let (rank, at, pool) = self.ranked().min_by_key(|(rank, at, _)| (*rank, *at))?;
-        self.tried |= 1 << at;
-        let is_last = self.ranked().next().is_none();
+        let (rank, path) = best?;
+        self.tried |= 1 << path;
+        let has_alternative = self.ranked().any(|(rank, _)| rank < HealthRank::Away);
+
         // Whoever is left is waited for, once: the last that is there, or the last of all.
-        let is_left = match rank {
-            HealthRank::Away => is_last && !self.had_full_timeout,
-            HealthRank::Healthy | HealthRank::Recovering | HealthRank::Rejecting => {
-                self.ranked().all(|(rank, ..)| rank == HealthRank::Away)
-            }
+        let is_left = if rank == HealthRank::Away {
+            self.ranked().next().is_none() && !self.had_full_timeout
+        } else {
+            !has_alternative
         };
-        self.had_full_timeout |= is_left;
-        Some(Candidate {
+
+        let early_end = if has_alternative {
+            EarlyEnd::Always
+        } else if holds_back {
+            EarlyEnd::IfUnreached
+        } else {
+            EarlyEnd::Never
+        };
+        Some(self.candidate(path, is_left, holds_back, early_end))
+    }
+
+    /// The flow has given up this core before its time was over.
+    pub(super) fn interrupt(&mut self, path: usize) {
+        self.interrupted.get_or_insert(path as u8);
+    }
+
+    /// Another core has spent all its time on the same server.
+    pub(super) fn forget_interrupted(&mut self) {
+        self.has_returned = true;
+    }
+
+    fn return_to_interrupted(&mut self) -> Option<usize> {
+        let path = usize::from(self.interrupted?);
+        let is_first_return = !std::mem::replace(&mut self.has_returned, true);
+        (is_first_return && self.cores.rank(path) < HealthRank::Away).then_some(path)
+    }
+
+    fn candidate(
+        &mut self,
+        path: usize,
+        has_full_timeout: bool,
+        holds_back: bool,
+        early_end: EarlyEnd,
+    ) -> Candidate<'a> {
+        let pool = &self.cores.pools[path];
+        self.had_full_timeout |= has_full_timeout;
+
+        Candidate {
             pool,
-            timeout: if is_left {
+            path,
+            timeout: if has_full_timeout {
                 pool.timeouts().handshake
             } else {
                 CORE_TIMEOUT
             },
             options: OpenOptions {
-                may_be_rejected: !is_last
-                    && (rank == HealthRank::Away || pool.connector().has_refused()),
-                has_others: self.pools.len() > 1,
+                holds_back,
+                early_end,
                 timeout: pool.timeouts().open,
             },
-        })
+        }
+    }
+
+    /// The untried cores, each with its position, by which equal ones are ordered.
+    fn ranked(&self) -> impl Iterator<Item = (HealthRank, usize)> {
+        let untried = (0..self.cores.pools.len()).filter(|path| self.tried & (1 << path) == 0);
+        untried.map(|path| (self.cores.rank(path), path))
     }
 }
 
@@ -123,6 +214,15 @@ mod tests {
     /// Which cores are tried, in their order, and with how many seconds of timeout. `away` are
     /// those that are known to be unreachable.
     fn attempts(away: [bool; 3]) -> Vec<(String, u64)> {
+        let selector = selector(away);
+        let mut cores = selector.untried();
+        let attempts = std::iter::from_fn(|| cores.next(false));
+        attempts
+            .map(|core| (core.pool.core().id.to_string(), core.timeout.as_secs()))
+            .collect()
+    }
+
+    fn selector(away: [bool; 3]) -> CoreSelector {
         let device = "mon-1".parse().unwrap();
         let pools = away.iter().enumerate().map(|(at, is_away)| {
             let health = CoreHealth::new(Core {
@@ -139,11 +239,31 @@ mod tests {
                 CoreConnector::new(&device, Credentials::default(), health, Timeouts::default());
             Arc::new(TunnelPool::new(connector))
         });
-        let choice = CoreSelector::new(pools);
-        let tried_cores = choice.untried();
-        let attempts_made =
-            tried_cores.map(|core| (core.pool.core().id.to_string(), core.timeout.as_secs()));
-        attempts_made.collect()
+        let pools: Vec<_> = pools.collect();
+        let cores = pools.iter().map(|pool| pool.core().id.clone()).collect();
+        let service = "lab".parse().unwrap();
+        let tracker = RouteTracker::new(&device, &service, "hl7".parse().unwrap(), cores);
+        CoreSelector::new(pools, tracker, Arc::default())
+    }
+
+    #[test]
+    fn a_core_that_was_given_up_early_gets_its_time_when_the_others_fail() {
+        let selector = selector([false, true, false]);
+        let mut cores = selector.untried();
+
+        let mut attempts = Vec::new();
+        while let Some(core) = cores.next(false) {
+            attempts.push((core.path, core.options.early_end));
+            cores.interrupt(core.path);
+        }
+
+        let expected = [
+            (0, EarlyEnd::Always),
+            (2, EarlyEnd::IfUnreached),
+            (0, EarlyEnd::Never),
+            (1, EarlyEnd::IfUnreached),
+        ];
+        assert_eq!(attempts, expected);
     }
 
     // Mutation: the last one has the most time, also when it is known to be away.

@@ -9,6 +9,8 @@ use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 
 use super::credentials::DeviceTls;
+use crate::admission::refusal::RejectReason;
+use crate::delivery::{Cause, FailureKind};
 use crate::socket;
 use crate::socket::fd_pressure;
 use crate::tunnel::Tunnel;
@@ -29,6 +31,25 @@ pub(super) enum DialError {
     /// The core is not the one it must be, or refuses the device's certificate.
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
+}
+
+impl DialError {
+    /// What it means for the path.
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::NoCertificate => Cause {
+                reason: "NO_CERTIFICATE",
+                kind: FailureKind::Gateway,
+            },
+            Self::Congested => RejectReason::Overloaded.into(),
+            Self::Handshake(HandshakeError::Failed(error)) if error.is_expiry() => {
+                RejectReason::CertificateExpired.into()
+            }
+            Self::Connect(_) | Self::TooSlow(_) | Self::Handshake(_) => {
+                RejectReason::CoreUnreachable.into()
+            }
+        }
+    }
 }
 
 pub(super) async fn dial(

@@ -21,6 +21,7 @@ use super::{DeviceConnection, EdgeContext, plaintext, report};
 use crate::admission::refusal::{RejectReason, flow_refused, refusal_line};
 use crate::admission::{Admission, FlowGuard};
 use crate::config::Route;
+use crate::delivery::{Cause, RouteTracker};
 use crate::flow::registry::FlowRecord;
 use crate::flow::reject::{FirstBytes, Rejecter};
 use crate::flow::{FlowEnd, FlowResult};
@@ -65,6 +66,10 @@ impl ForwardToCore {
         &self.route
     }
 
+    pub(super) fn tracker(&self) -> &RouteTracker {
+        self.cores.tracker()
+    }
+
     /// Whether orders, policies and limits permit another flow now.
     pub(super) fn would_admit(&self) -> bool {
         let route = &self.route;
@@ -86,7 +91,10 @@ impl ForwardToCore {
         destination: Option<SocketAddr>,
     ) -> Box<DeviceConnection> {
         let route = &self.route;
+        self.tracker().source_accepted(source);
+
         Box::new(DeviceConnection {
+            began: sys::clock::monotonic(),
             destination,
             source,
             local,
@@ -182,8 +190,15 @@ impl ForwardToCore {
         connection: &mut DeviceConnection,
         reason: RejectReason,
     ) -> RejectReason {
+        self.record_failure(connection, reason.into());
         report::refused(&self.route, connection, reason);
         reason
+    }
+
+    fn record_failure(&self, connection: &mut DeviceConnection, cause: Cause) {
+        if connection.is_of_device() {
+            self.tracker().failed(cause, connection.began);
+        }
     }
 
     /// Accepts the device's TLS, where the route has it. Breaks after a port check.
@@ -225,6 +240,11 @@ impl ForwardToCore {
         if is_port_check {
             let ending = FlowEnd::LocalLost(io::ErrorKind::UnexpectedEof.into());
             return Ok(FlowResult::not_opened(FlowNumber::CONNECTION, ending));
+        }
+
+        if !self.cores.held().is_empty() {
+            let is_failing = || self.tracker().is_failing();
+            Box::pin(self.cores.held().let_held_pass(is_failing)).await;
         }
 
         let mut open = self.open_frame(connection);
@@ -327,6 +347,14 @@ impl ForwardToCore {
     ) -> ControlFlow<Result<FlowResult, RejectReason>> {
         let ended = self.or_plaintext(opened, connection, record, guard).await;
 
+        let cause = match &ended {
+            Ok(result) => attempts::failure_of(result, false, connection.began),
+            Err(reason) => Some(Cause::from(*reason)),
+        };
+        if let Some(cause) = cause {
+            self.record_failure(connection, cause);
+        }
+
         // Only the first offer is reported, so that retries do not count as further connections.
         if !hold.has_begun() {
             report::offered(&self.route, connection, &ended);
@@ -334,8 +362,9 @@ impl ForwardToCore {
 
         // Boxed, so that only the few flows that wait here need the memory for it.
         let should_retry = hold.may_retry(&ended)
-            && Box::pin(hold.wait_for_retry(&ended, &mut connection.local, &self.cores)).await;
+            && Box::pin(hold.wait_for_retry(&ended, connection, &self.cores)).await;
         if should_retry {
+            connection.began = sys::clock::monotonic();
             ControlFlow::Continue(())
         } else {
             ControlFlow::Break(ended)
@@ -384,7 +413,8 @@ impl ForwardToCore {
             &plain_guard,
         ));
 
-        ended.await.map_err(|failure| {
+        let ended = ended.await.inspect(|_| self.tracker().bypassed());
+        ended.map_err(|failure| {
             // The server was not reached either. The flow may be retried under its first guard.
             guard.set_version(self.route.version);
             connection.detail = Some(failure.detail.into());

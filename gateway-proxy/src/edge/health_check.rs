@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use common::ids::GatewayId;
 use futures::future::join_all;
+use routes::delivery::CoreContact;
 use sys::task::AbortOnDrop;
 
 use super::EdgeRoutes;
@@ -56,6 +57,11 @@ impl HealthChecker {
     pub fn states(&self) -> Vec<CoreState> {
         let cores = Arc::clone(&self.lock().cores);
         cores.iter().map(|core| core.health().state()).collect()
+    }
+
+    pub(crate) fn contacts(&self) -> Vec<CoreContact> {
+        let cores = Arc::clone(&self.lock().cores);
+        cores.iter().map(|core| core.health().contact()).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Checks> {

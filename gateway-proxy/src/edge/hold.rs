@@ -3,14 +3,15 @@
 //! still in the kernel, none of it was read, and the flow is opened again. A device that is still
 //! connected is rejected at once.
 //!
-//! What a core has accepted already waits there.
+//! What was sent to a core already waits there.
 
 use archive::tap::FlowInfo;
 use common::backoff::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::core_selector::CoreSelector;
-use super::plaintext;
+use super::hold_queue::Position;
+use super::{DeviceConnection, plaintext};
 use crate::admission::FlowGuard;
 use crate::admission::refusal::RejectReason;
 use crate::flow::{FlowEnd, FlowResult};
@@ -23,6 +24,8 @@ pub(super) struct Hold<'a> {
     guard: &'a FlowGuard,
     /// Since when the data of a device that has closed is waiting, and how many bytes it has.
     undelivered: Option<(Instant, u64)>,
+    /// Boxed: few flows have one.
+    position: Option<Box<Position>>,
     /// A count, which is smaller than a `Backoff`: every flow has this.
     tries: u32,
 }
@@ -33,6 +36,7 @@ impl<'a> Hold<'a> {
             info,
             guard,
             undelivered: None,
+            position: None,
             tries: 0,
         }
     }
@@ -62,7 +66,7 @@ impl<'a> Hold<'a> {
     }
 
     /// Waits until a flow that failed for a temporary reason should be offered to the core gateways
-    /// again. The device's data stays unread in the socket `local` meanwhile.
+    /// again. The device's data stays unread in its socket meanwhile.
     ///
     /// Returns `true` after the pause. Returns `false` if the flow is to be given up: the device is
     /// still connected and so can be sent the rejection, it sent nothing, its data has waited for
@@ -70,12 +74,12 @@ impl<'a> Hold<'a> {
     pub(super) async fn wait_for_retry(
         &mut self,
         opened: &Result<FlowResult, RejectReason>,
-        local: &mut LocalConnection,
+        connection: &mut DeviceConnection,
         cores: &CoreSelector,
     ) -> bool {
         // The first call checks that the device has sent data and closed, and starts the clock.
         if self.undelivered.is_none() {
-            let Some(bytes) = left(local).await else {
+            let Some(bytes) = left(&mut connection.local).await else {
                 return false;
             };
             let reason = temporary(opened);
@@ -84,12 +88,12 @@ impl<'a> Hold<'a> {
             self.undelivered = Some((Instant::now(), bytes));
         }
 
-        let has_waited_too_long = self
-            .undelivered
-            .is_none_or(|(since, _)| since.elapsed() >= HOLD_TIME);
-        if has_waited_too_long {
+        let held_for = self.undelivered.map(|(since, _)| since.elapsed());
+        let Some(time_left) = held_for.and_then(|time| HOLD_TIME.checked_sub(time)) else {
             return false;
-        }
+        };
+        let join = || Box::new(cores.held().join(connection.began));
+        let position = self.position.get_or_insert_with(join);
 
         self.tries += 1;
         let pause = Backoff::new(HOLD_RETRY_INTERVAL, HOLD_RETRY_MAX).pause_after(self.tries);
@@ -107,7 +111,9 @@ impl<'a> Hold<'a> {
             _ = self.guard.stopped() => false,
             // Devices that are still connected need this flow's file descriptor more.
             () = fd_pressure::begins() => false,
-            () = waited => true,
+            () = position.wait(waited, || cores.tracker().is_failing()) => true,
+            // Its last try does not wait for its turn.
+            () = sleep(time_left) => true,
         }
     }
 

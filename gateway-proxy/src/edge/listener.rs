@@ -78,7 +78,10 @@ fn dispatcher(
             report::source_not_permitted(routes.iter().map(|it| it.route()), source);
             // The refusal can name a device and a service only if there is just one route.
             let only_route = match &routes[..] {
-                [only] => Some((&only.route().device, &only.route().service)),
+                [only] => {
+                    only.tracker().source_refused(source);
+                    Some((&only.route().device, &only.route().service))
+                }
                 _ => None,
             };
             return listener::reset_denied(accepted, only_route);

@@ -11,10 +11,12 @@ mod floating;
 mod forward;
 mod health_check;
 mod hold;
+mod hold_queue;
 mod listener;
 mod offer_slots;
 mod plaintext;
 mod pool;
+mod probes;
 mod proxy_header;
 mod report;
 mod resume;
@@ -28,6 +30,7 @@ mod worker;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Instant;
 
 pub use core_health::CoreHealth;
 pub use credentials::{Credentials, DeviceTls};
@@ -41,9 +44,11 @@ pub use routes::EdgeRoutes;
 pub(crate) use unserved::UnservedReason;
 pub use worker::EdgeWorker;
 
+use self::hold_queue::HoldQueue;
 use self::proxy_header::HeaderReader;
 use crate::admission::{Admission, DeviceTable};
 use crate::config::Route;
+use crate::delivery::RouteTracker;
 use crate::drain::Drain;
 use crate::flow::reject::{FirstBytes, Rejecter};
 use crate::socket::LocalConnection;
@@ -67,10 +72,15 @@ pub struct RouteContext {
     connectors: Vec<Arc<CoreConnector>>,
     /// Where the device's TLS ends here.
     acceptor: Option<Arc<DeviceTlsAcceptor>>,
+    /// Its paths are in the same order.
+    tracker: Arc<RouteTracker>,
+    held: Arc<HoldQueue>,
 }
 
 pub(crate) struct DeviceConnection {
     local: LocalConnection,
+    /// When it was last offered to the cores.
+    began: Instant,
     source: SocketAddr,
     destination: Option<SocketAddr>,
     /// What is forwarded: what the route says, or TLS that is left as it is.
@@ -78,6 +88,13 @@ pub(crate) struct DeviceConnection {
     first_bytes: FirstBytes,
     /// What has failed last, for the report of a refusal.
     detail: Option<Box<str>>,
+}
+
+impl DeviceConnection {
+    /// False for a UDP session that the gateway has begun by itself.
+    fn is_of_device(&mut self) -> bool {
+        !(self.local.is_udp() && self.local.session().is_unused())
+    }
 }
 
 impl EdgeContext {
@@ -102,11 +119,32 @@ impl RouteContext {
         connectors: Vec<Arc<CoreConnector>>,
         acceptor: Option<Arc<DeviceTlsAcceptor>>,
     ) -> Self {
+        let cores = connectors.iter().map(|it| it.health().core().id.clone());
         Self {
+            tracker: RouteTracker::new(
+                &route.device,
+                &route.service,
+                route.protocol,
+                cores.collect(),
+            ),
+            held: Arc::default(),
             route: Arc::new(route),
             connectors,
             acceptor,
         }
+    }
+
+    /// Continues with what is known of the route's former version, as far as that still holds.
+    fn following(mut self, former: &Self) -> Self {
+        self.held = Arc::clone(&former.held);
+
+        let addresses = |it: &Self| it.connectors.iter().map(Arc::as_ptr).collect::<Vec<_>>();
+        if addresses(&self) == addresses(former) && self.route.protocol == former.route.protocol {
+            self.tracker = Arc::clone(&former.tracker);
+        } else {
+            self.tracker.inherit(&former.tracker);
+        }
+        self
     }
 
     /// The address of its listener, if that is a UDP port.

@@ -16,8 +16,8 @@ use super::dial::{DialError, dial};
 use crate::config::Core;
 use crate::drain::Drain;
 use crate::limits::{
-    CORE_REFUSAL_TIME, DIALS_PER_DEVICE_MAX, IDLE_TUNNEL_AGE_MAX, IDLE_TUNNELS_PER_DEVICE_MAX,
-    POOL_SWEEP_INTERVAL, WARM_SPARE_AGE_MAX,
+    DIALS_PER_DEVICE_MAX, IDLE_TUNNEL_AGE_MAX, IDLE_TUNNELS_PER_DEVICE_MAX, POOL_SWEEP_INTERVAL,
+    WARM_SPARE_AGE_MAX,
 };
 use crate::socket::fd_pressure;
 use crate::timeouts::Timeouts;
@@ -30,8 +30,6 @@ pub struct CoreConnector {
     health: Arc<CoreHealth>,
     /// When the device returns to the core, as a part of the time for that.
     turn: f64,
-    /// When the core last refused a flow of the device, which it may take later.
-    refused: Mutex<Option<Instant>>,
     /// Idle tunnels on all threads.
     idle: AtomicUsize,
     /// Places for tunnels that are being made, on all threads.
@@ -93,7 +91,6 @@ impl CoreConnector {
             credentials,
             health,
             turn: recovery_delay_of(device),
-            refused: Mutex::default(),
             idle: AtomicUsize::new(0),
             dials: Semaphore::new(DIALS_PER_DEVICE_MAX),
             timeouts,
@@ -106,29 +103,7 @@ impl CoreConnector {
 
     /// How good the core is for the device's next flow.
     pub(super) fn rank(&self) -> HealthRank {
-        let rank = self.health.rank(self.turn);
-        let refused = *self.refused();
-        let is_refusing = refused.is_some_and(|refused| refused.elapsed() < CORE_REFUSAL_TIME);
-        if is_refusing {
-            rank.max(HealthRank::Rejecting)
-        } else {
-            rank
-        }
-    }
-
-    /// Records whether the core has accepted a flow of the device, or rejected one that it may
-    /// accept later.
-    pub(super) fn takes_flows(&self, takes: bool) {
-        *self.refused() = (!takes).then(sys::clock::monotonic);
-    }
-
-    /// Whether the core has refused the last flow of the device that it was offered.
-    pub(super) fn has_refused(&self) -> bool {
-        self.refused().is_some()
-    }
-
-    fn refused(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+        self.health.rank(self.turn)
     }
 
     /// Records whether the core has refused the certificate of this tunnel for its dates.
@@ -163,8 +138,9 @@ impl CoreConnector {
         // Boxed: a flow's task would otherwise reserve the memory of a handshake for as long as the
         // flow lasts.
         match Box::pin(dial(&self.health.core().address, &tls, timeout)).await {
-            Ok(tunnel) => {
+            Ok(mut tunnel) => {
                 probe.answered();
+                self.health.record_incarnation(&mut tunnel);
                 Ok(PooledTunnel {
                     tunnel,
                     made,

@@ -48,8 +48,7 @@ pub(super) fn proxy_refused(proxy: IpAddr, listen: Option<SocketAddr>, reason: R
 }
 
 pub(super) fn refused(route: &Route, connection: &mut DeviceConnection, reason: RejectReason) {
-    // The gateway has begun such a session by itself, so nothing of the device was refused.
-    if connection.local.is_udp() && connection.local.session().is_unused() {
+    if !connection.is_of_device() {
         return;
     }
 

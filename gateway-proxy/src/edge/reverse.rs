@@ -21,6 +21,7 @@ use super::{EdgeContext, report};
 use crate::admission::AdmittedFlow;
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::config::ReverseRoute;
+use crate::delivery::ServerContact;
 use crate::drain::Drain;
 use crate::flow::serve::{
     ConnectFailure, ConnectTarget, OpenedFlow, Recording, answer_rejected, connect_for_peer,
@@ -204,6 +205,7 @@ impl OfferedTunnel {
                 max_delay_ms: route.max_delay_ms,
                 source: None,
                 ends,
+                contact: ServerContact::new(Arc::default(), (route.service.clone(), 0), true),
                 report_unreachable: {
                     let route = Arc::clone(route);
                     Arc::new(move |detail: String| {
@@ -301,6 +303,7 @@ impl OfferedTunnel {
                     Ok(TunnelRequest::Flow(number, open)) => return Ok(Some((number, *open))),
                     Ok(
                         TunnelRequest::Offer(_)
+                        | TunnelRequest::Probe(..)
                         | TunnelRequest::Resume(..)
                         | TunnelRequest::End(..),
                     ) => return Ok(None),

@@ -2,10 +2,11 @@
 //! reaches its core. Made at the start and at every reload, which reuses what there is already.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use common::ids::DeviceId;
+use common::ids::{DeviceId, ServiceName};
 use net::tls::ExpectedPeer;
 
 use super::core_health::CoreHealth;
@@ -14,7 +15,7 @@ use super::pool::CoreConnector;
 use super::tls_profiles::TlsProfiles;
 use super::{ReverseContext, RouteContext};
 use crate::admission::DeviceTable;
-use crate::config::{Core, EdgeConfig};
+use crate::config::{Core, EdgeConfig, Route};
 use crate::socket::tls::files::FilesError;
 use crate::timeouts::Timeouts;
 
@@ -71,12 +72,18 @@ impl EdgeRoutes {
             Arc::clone(connectors.entry(key).or_insert_with(new))
         };
         let segments = TlsProfiles::open(&edge.routes, &before.segments);
+        let former = before.routes.iter();
+        let former: BTreeMap<_, _> = former.map(|it| (name_of(&it.route), it)).collect();
         let routes = edge.routes.iter().map(|route| {
             let cores = route.cores.iter();
             let connectors = cores
                 .map(|core| connector_of(&route.device, core))
                 .collect();
-            RouteContext::new(route.clone(), connectors, segments.of(route))
+            let context = RouteContext::new(route.clone(), connectors, segments.of(route));
+            match former.get(&name_of(route)) {
+                Some(former) => context.following(former),
+                None => context,
+            }
         });
         let routes = routes.collect();
         let former = before.reverse.iter();
@@ -121,6 +128,11 @@ impl EdgeRoutes {
     pub fn replace(&self, former: &Self) {
         self.segments.replace(&former.segments);
     }
+}
+
+/// A settings file may give a device several listeners for one service.
+fn name_of(route: &Route) -> (&DeviceId, &ServiceName, SocketAddr) {
+    (&route.device, &route.service, route.listen)
 }
 
 #[cfg(test)]

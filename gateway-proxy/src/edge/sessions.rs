@@ -98,5 +98,8 @@ impl Router for DeviceRouter {
 
     fn report_denied(&self, source: IpAddr) {
         report::source_not_permitted(self.routes.iter().map(|it| it.route()), source);
+        if let [only] = self.routes.as_slice() {
+            only.tracker().source_refused(source);
+        }
     }
 }

@@ -96,7 +96,11 @@ impl EdgeWorker {
         let routes = routes.into_iter().map(|route| {
             let connectors = route.connectors.iter();
             let pools = connectors.map(|connector| self.pool(former, connector));
-            (route.route, CoreSelector::new(pools), route.acceptor)
+            (
+                route.route,
+                CoreSelector::new(pools, route.tracker, route.held),
+                route.acceptor,
+            )
         });
         routes.collect()
     }

@@ -14,14 +14,14 @@ use super::rare_events::{PendingSince, RareEvents, Timer};
 use super::{FlowEnd, FlowParts, FlowResult, LocalSide, OpenOptions};
 use crate::admission::FlowGuard;
 use crate::buffers::{self, Buffer};
+use crate::delivery::PathUse;
 use crate::limits::{
-    DATA_BYTES_MAX, FRAME_HEADER_BYTES, OPEN_CHECK_TIMEOUT, POLL_STEPS_MAX, UDP_PEER_TIMEOUT,
-    UDP_TICK,
+    DATA_BYTES_MAX, FRAME_HEADER_BYTES, POLL_STEPS_MAX, UDP_PEER_TIMEOUT, UDP_TICK,
 };
 use crate::socket::ReadMode;
 use crate::socket::udp::record::{HEADER_BYTES, PeerClock, PersistenceSignal, Record};
 use crate::socket::udp::{Backlog, Session, now_ms};
-use crate::tunnel::frame::{self, ControlFrame, FlowNumber};
+use crate::tunnel::frame::{self, ControlFrame, FlowNumber, Outcome, Reach};
 use crate::tunnel::receive::{OpenResponse, ProtocolViolation};
 use crate::tunnel::{Tunnel, TunnelError};
 
@@ -30,6 +30,10 @@ pub(super) struct DatagramFlow<'a> {
     tunnel: &'a mut Tunnel,
     number: FlowNumber,
     guard: &'a FlowGuard,
+    /// Present at the gateway that has opened the flow.
+    path: Option<&'a mut PathUse>,
+    /// At the other: what it has last said of the destination.
+    reported_reach: Reach,
     outbound: Half,
     inbound: Half,
     /// The records that are being sent.
@@ -58,6 +62,9 @@ struct Half {
     tap: Box<dyn Tap>,
     /// Bytes of the stream, with the headers of its records.
     offset: u64,
+    /// How many datagrams it has forwarded, now and at the last tick.
+    datagrams: u64,
+    datagrams_at_tick: u64,
     ended: bool,
 }
 
@@ -76,21 +83,18 @@ impl<'a> DatagramFlow<'a> {
         .map(|tap| Half {
             tap,
             offset: 0,
+            datagrams: 0,
+            datagrams_at_tick: 0,
             ended: false,
         });
-        let timeout = |options: OpenOptions| {
-            if options.has_others {
-                OPEN_CHECK_TIMEOUT
-            } else {
-                options.timeout
-            }
-        };
         parts.tunnel.begin_flow(parts.number);
         Self {
             session: parts.local.session(),
             tunnel: parts.tunnel,
             number: parts.number,
             guard: parts.guard,
+            path: parts.path,
+            reported_reach: Reach::Unknown,
             outbound,
             inbound,
             batch: Buffer::default(),
@@ -98,7 +102,7 @@ impl<'a> DatagramFlow<'a> {
             peer_clock: None,
             persistence: PersistenceSignal::default(),
             has_requested_persistence: false,
-            unanswered: opening.map(timeout),
+            unanswered: opening.map(|options| options.first_timeout()),
             overdue: Some(Duration::ZERO),
             is_active: false,
             is_clock_due: true,
@@ -110,6 +114,7 @@ impl<'a> DatagramFlow<'a> {
     }
 
     pub(super) async fn run(mut self) -> FlowResult {
+        self.report_reach();
         let ending = poll_fn(|context| match self.poll(context) {
             Ok(()) => Poll::Pending,
             Err(ending) => Poll::Ready(ending),
@@ -149,6 +154,8 @@ impl<'a> DatagramFlow<'a> {
             };
         }
         self.session.tick();
+        self.report_reach();
+        self.judge_path();
         self.batch.release_if_empty();
         self.is_clock_due |= std::mem::take(&mut self.is_active) || self.is_held;
         if self.outbound.ended || !self.tunnel.is_flushed() {
@@ -161,6 +168,35 @@ impl<'a> DatagramFlow<'a> {
             return Err(FlowEnd::TunnelLost(TunnelError::Silent));
         }
         Ok(())
+    }
+
+    /// Tells the gateway that has opened the flow when the destination fails or is reached.
+    fn report_reach(&mut self) {
+        if let Some(reach) = self.session.reach()
+            && reach != self.reported_reach
+            && !self.outbound.ended
+        {
+            self.reported_reach = reach.clone();
+            self.tunnel.queue_outcome(self.number, Outcome::of(reach));
+        }
+    }
+
+    /// Records what is known of the last second's datagrams. A session on a path that fails is
+    /// closed if there is a better one: its sender's next datagram begins another.
+    fn judge_path(&mut self) {
+        let Some(path) = &mut self.path else {
+            return;
+        };
+
+        let sent = self.outbound.datagrams;
+        if std::mem::replace(&mut self.outbound.datagrams_at_tick, sent) != sent {
+            path.datagrams_sent();
+        }
+        path.note_bytes(sent, self.inbound.datagrams);
+
+        if path.should_move() {
+            self.session.close();
+        }
     }
 
     fn receive(&mut self, context: &mut Context<'_>, mode: ReadMode) -> Result<(), FlowEnd> {
@@ -197,12 +233,19 @@ impl<'a> DatagramFlow<'a> {
     }
 
     fn check_answer(&mut self) -> Result<(), FlowEnd> {
+        if let (Some(outcome), Some(path)) = (self.tunnel.take_outcome(), &mut self.path) {
+            path.set_reach(outcome.reach);
+        }
+
         let flow = self.tunnel.inbox.flow();
         let flow = flow.filter(|_| self.unanswered.is_some());
         match flow.and_then(|flow| flow.answer.clone()) {
             Some(OpenResponse::Accepted) => {
                 self.unanswered = None;
                 self.outbound.tap.accepted();
+                if let Some(path) = &mut self.path {
+                    path.accepted(false);
+                }
                 Ok(())
             }
             Some(OpenResponse::Rejected { reason, retryable }) => {
@@ -229,6 +272,7 @@ impl<'a> DatagramFlow<'a> {
             if let Some(datagram) = record.datagram {
                 self.guard.check().map_err(FlowEnd::Revoked)?;
                 self.is_active = true;
+                self.inbound.datagrams += 1;
                 let age_ms = record.age_ms(now_ms);
                 if self.session.deliver(datagram, age_ms, now_ms) {
                     self.inbound.tap.record(datagram);
@@ -336,6 +380,7 @@ impl<'a> DatagramFlow<'a> {
         let mut records = self.batch.filled_mut();
         while let Some(mut record) = Record::first(records) {
             tap.record(record.datagram.unwrap_or_default());
+            self.outbound.datagrams += 1;
             record.time_ms = clock.time_ms(record.time_ms);
             let header = record.header();
             let bytes = record.bytes();

@@ -116,6 +116,12 @@ impl FlowEnd {
         }
     }
 
+    /// Whether the other gateway's local connection was reset.
+    pub(super) fn is_reset_of_far_end(&self) -> bool {
+        let resets = [LocalSide::Device, LocalSide::Upstream].map(LocalSide::as_str);
+        matches!(self, Self::Aborted(reason) if resets.contains(&reason.as_str()))
+    }
+
     /// Whether the core no longer accepts the certificate that the tunnel was made with.
     pub(crate) fn is_expiry(&self) -> bool {
         let expired = RejectReason::CertificateExpired.as_str();

@@ -23,6 +23,7 @@ mod linger;
 mod liveness;
 pub(crate) mod loops;
 mod migration;
+mod opening;
 mod rare_events;
 mod receive;
 pub(crate) mod registry;
@@ -44,10 +45,10 @@ use archive::tap::FlowTaps;
 pub use ending::{FlowEnd, FlowResult};
 pub(crate) use ending::{LocalSide, TunnelReuse};
 use futures::future::Either;
+pub(crate) use opening::{EarlyEnd, OpenOptions};
 pub(crate) use rare_events::rare_event;
 use replay::ReplayBuffer;
 pub(crate) use resume::{NextTunnel, ResumedTunnel, TunnelSource};
-use sys::tcp::Progress;
 
 use self::datagrams::DatagramFlow;
 use self::liveness::Heartbeat;
@@ -56,9 +57,8 @@ use self::rare_events::{PendingSince, RareEvents, Timer};
 use self::receive::ReceiveHalf;
 use self::send::SendHalf;
 use crate::admission::FlowGuard;
-use crate::limits::{
-    CORE_TIMEOUT, MEMORY_RETRY_INTERVAL, OPEN_CHECK_TIMEOUT, PEER_TIMEOUT_MIN, TUNNEL_USER_TIMEOUT,
-};
+use crate::delivery::PathUse;
+use crate::limits::{MEMORY_RETRY_INTERVAL, PEER_TIMEOUT_MIN, TUNNEL_USER_TIMEOUT};
 use crate::memory::MemoryReservation;
 use crate::socket::linger::StallLimit;
 use crate::socket::peer_watch::PeerWatch;
@@ -66,7 +66,7 @@ use crate::socket::{self, LocalConnection, LocalStream, ReadMode};
 use crate::telemetry;
 use crate::threads::ThreadKind;
 use crate::tunnel::frame::FlowNumber;
-use crate::tunnel::receive::{OpenResponse, ProtocolViolation};
+use crate::tunnel::receive::ProtocolViolation;
 use crate::tunnel::{Tunnel, TunnelError};
 
 /// Whether a direction has to wait, or only lets other tasks run.
@@ -84,18 +84,8 @@ pub(crate) struct FlowParts<'a> {
     pub(crate) guard: &'a FlowGuard,
     pub(crate) replay_kib: u16,
     pub(crate) next_tunnel: &'a mut dyn TunnelSource,
-}
-
-/// How an edge opens a flow at a core.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct OpenOptions {
-    /// The core may reject the flow while another would accept it: nothing is read from the device
-    /// before the answer, since it would be lost with that.
-    pub(crate) may_be_rejected: bool,
-    /// There are other cores: a device that is reset soon is served sooner than one that waits for
-    /// a core that is not reached any more.
-    pub(crate) has_others: bool,
-    pub(crate) timeout: Duration,
+    /// Present at the gateway that has opened the flow.
+    pub(crate) path: Option<&'a mut PathUse>,
 }
 
 struct Flow<'a> {
@@ -116,6 +106,7 @@ struct Flow<'a> {
     /// Edge: until the core has answered.
     unanswered: Option<Timer>,
     options: OpenOptions,
+    path: Option<&'a mut PathUse>,
     /// Edge: checks whether an idle core is still reachable, where another tunnel may be better.
     heartbeat: Option<Heartbeat>,
     /// How long the other gateway may send nothing while an acknowledgement of it is due.
@@ -140,7 +131,7 @@ struct Flow<'a> {
 }
 
 /// Forwards a flow that this edge has just opened: its OPEN is queued in the tunnel. The device's
-/// bytes follow it without waiting for the answer, unless the flow may be rejected.
+/// bytes follow it without waiting for the answer, unless the options hold them back.
 pub(crate) fn run_opening(
     parts: FlowParts<'_>,
     taps: FlowTaps,
@@ -151,12 +142,7 @@ pub(crate) fn run_opening(
         return Either::Right(Box::pin(flow.run()));
     }
     let (mut flow, next_tunnel) = Flow::new(parts, taps, LocalSide::Device);
-    let timeout = if options.has_others {
-        OPEN_CHECK_TIMEOUT
-    } else {
-        options.timeout
-    };
-    flow.unanswered = Some(Timer::after(timeout));
+    flow.unanswered = Some(Timer::after(options.first_timeout()));
     flow.options = options;
     Either::Left(run(flow, next_tunnel))
 }
@@ -228,6 +214,7 @@ impl<'a> Flow<'a> {
             moved: false,
             unanswered: None,
             options: OpenOptions::default(),
+            path: parts.path,
             heartbeat: (is_edge && replay_bytes > 0).then(Heartbeat::new),
             tunnel_user_timeout: match replay_bytes {
                 // The edge may resume the flow over another tunnel.
@@ -363,6 +350,7 @@ impl Flow<'_> {
             other => other?,
         };
 
+        self.note_bytes();
         if self.is_finished()? {
             return Err(FlowEnd::Finished);
         }
@@ -455,23 +443,6 @@ impl Flow<'_> {
         Ok(self.inbound.reported_end() && self.tunnel.is_flushed())
     }
 
-    fn poll_answer_timeout(&mut self, context: &mut Context<'_>) -> Poll<FlowEnd> {
-        let Some(deadline) = &mut self.unanswered else {
-            return Poll::Pending;
-        };
-        while deadline.poll(&mut self.events, context).is_ready() {
-            let is_last_check = !std::mem::take(&mut self.options.has_others);
-            let progress = sys::tcp::progress(self.tunnel.tcp());
-            let is_unreached = |it: Progress| it.in_flight && it.silent_for >= CORE_TIMEOUT;
-            if is_last_check || progress.is_ok_and(is_unreached) {
-                return Poll::Ready(FlowEnd::NoAnswer);
-            }
-            // It has received the OPEN, and may still be connecting to its service.
-            deadline.restart(self.options.timeout.saturating_sub(OPEN_CHECK_TIMEOUT));
-        }
-        Poll::Pending
-    }
-
     /// The peer's ABORT, if it has sent one.
     fn check_abort(&mut self) -> Result<(), FlowEnd> {
         let flow = self.tunnel.inbox.flow();
@@ -484,28 +455,8 @@ impl Flow<'_> {
         }
     }
 
-    /// Edge: the core's answer to OPEN, once it is there.
-    fn check_answer(&mut self) -> Result<(), FlowEnd> {
-        let Some(flow) = self.tunnel.inbox.flow() else {
-            return Ok(());
-        };
-        match &flow.answer {
-            Some(OpenResponse::Accepted) if self.unanswered.is_some() => {
-                self.unanswered = None;
-                self.outbound.accepted();
-            }
-            Some(OpenResponse::Rejected { reason, retryable }) => {
-                return Err(FlowEnd::Rejected {
-                    reason: reason.clone(),
-                    retryable: *retryable,
-                });
-            }
-            Some(OpenResponse::Accepted) | None => {}
-        }
-        Ok(())
-    }
-
     fn report(mut self, ending: FlowEnd) -> FlowResult {
+        self.note_end(&ending);
         if !matches!(ending, FlowEnd::Finished) {
             self.outbound.aborted();
             self.inbound.aborted();

@@ -246,6 +246,11 @@ pub(crate) fn plain_count() -> usize {
         .count()
 }
 
+pub(crate) fn plain_flows() -> Vec<FlowState> {
+    let plain = each().filter(|live| live.plain.load(Ordering::Relaxed));
+    plain.map(|live| live.state()).collect()
+}
+
 /// Logs the long-lived flows that are due, and those that stay open without a byte.
 pub(crate) fn log_long_lived() {
     for live in each().filter(|live| live.since.elapsed().as_secs() > 0) {

@@ -123,7 +123,7 @@ impl Flow<'_> {
 
     /// Edge: whether nothing may be read from the device before the core has answered.
     pub(super) fn holds_back(&self) -> bool {
-        self.options.may_be_rejected && self.unanswered.is_some()
+        self.options.holds_back && self.unanswered.is_some()
     }
 
     /// Sends what is encrypted; in the first poll that may be only the OPEN, since the device's

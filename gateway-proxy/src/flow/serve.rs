@@ -119,6 +119,7 @@ pub(crate) async fn serve_opened(
                 guard: &admitted.guard,
                 replay_kib: opened.open.replay_kib,
                 next_tunnel,
+                path: None,
             };
 
             let report = forward(parts, record, recording).await;

@@ -1,19 +1,22 @@
 //! Processes of this gateway that still end their flows after an upgrade. They follow the KMS by
 //! themselves and acknowledge nothing: this process asks them before it acknowledges an order.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use common::generation::Generation;
+use serde::de::DeserializeOwned;
 use sys::unix_socket::SocketPath;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
 use crate::admin::{self, AdminResponse, Request};
 use crate::admission::OrderId;
+use crate::flow::FlowState;
 use crate::limits::PREDECESSOR_TIMEOUT;
 
+#[derive(Clone, Default)]
 pub(super) struct DrainingProcesses(Vec<PathBuf>);
 
 impl DrainingProcesses {
@@ -26,6 +29,19 @@ impl DrainingProcesses {
                 still have flows");
         }
         Self(found)
+    }
+
+    /// The open flows of those that answer.
+    pub(super) async fn flows(&self) -> Vec<FlowState> {
+        let mut all = Vec::new();
+        for socket in &self.0 {
+            let answer = request_of::<Vec<FlowState>>(socket, &Request::Flows);
+            let answer = tokio::time::timeout(PREDECESSOR_TIMEOUT, answer).await;
+            if let Ok(Ok(AdminResponse::Done(flows))) = answer {
+                all.extend(flows);
+            }
+        }
+        all
     }
 
     /// Whether none of them forwards anything any more that this order forbids. One that does not
@@ -55,15 +71,7 @@ async fn is_enforced_by(socket: &Path, order: &OrderId) -> bool {
             epoch,
         },
     };
-    let answer = async {
-        let address = SocketPath::of(socket)?;
-        let mut stream = UnixStream::connect(address.path()).await?;
-        stream.write_all(&admin::line(&request)?).await?;
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).await?;
-        admin::read::<AdminResponse<bool>>(&answer)
-    };
-    match answer.await {
+    match request_of(socket, &request).await {
         Ok(AdminResponse::Done(obeyed)) => obeyed,
         Ok(AdminResponse::Refused { .. }) => false,
         // It has ended, and with it whatever it carried; after a crash its socket's file is left.
@@ -73,6 +81,19 @@ async fn is_enforced_by(socket: &Path, order: &OrderId) -> bool {
         }
         Err(error) => error.kind() == ErrorKind::NotFound,
     }
+}
+
+async fn request_of<T: DeserializeOwned>(
+    socket: &Path,
+    request: &Request,
+) -> io::Result<AdminResponse<T>> {
+    let address = SocketPath::of(socket)?;
+    let mut stream = UnixStream::connect(address.path()).await?;
+    stream.write_all(&admin::line(request)?).await?;
+
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer).await?;
+    admin::read(&answer)
 }
 
 /// How often a former process checks whether an order is enforced.

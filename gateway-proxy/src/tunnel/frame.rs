@@ -91,6 +91,39 @@ pub enum ControlFrame {
         /// What edge and core call the device's own server.
         service: ServiceName,
     },
+    /// The edge requests the answer that this OPEN would get, without a flow or a connection.
+    Probe(Open),
+    /// The answering gateway says what it knows of the flow's destination.
+    Outcome(Outcome),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Outcome {
+    pub reach: Reach,
+    /// How long ago the sender has seen that.
+    pub age_ms: u32,
+    /// In the answer to a PROBE: how long the edge is to wait before it repeats it.
+    pub pause_ms: u32,
+}
+
+/// Whether a gateway reaches a destination.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Reach {
+    #[default]
+    Unknown,
+    Reached,
+    /// With the reason, which is the gateway's own: another one might succeed.
+    Failed(String),
+}
+
+impl Outcome {
+    /// Of what the sender sees just now.
+    pub fn of(reach: Reach) -> Self {
+        Self {
+            reach,
+            ..Self::default()
+        }
+    }
 }
 
 /// What the edge says about a new flow.
@@ -197,6 +230,8 @@ pub(crate) mod kind {
     pub(crate) const GOAWAY: u8 = 10;
     pub(crate) const OFFER: u8 = 11;
     pub(crate) const URGENT: u8 = 12;
+    pub(crate) const PROBE: u8 = 13;
+    pub(crate) const OUTCOME: u8 = 14;
 }
 
 /// Flag of a PING that answers one.
@@ -314,6 +349,14 @@ fn write_body(control: &ControlFrame, out: &mut Vec<u8>) -> (u8, u8) {
             write_text(service.as_str(), out);
             (kind::OFFER, 0)
         }
+        ControlFrame::Probe(open) => {
+            write_open(open, out);
+            (kind::PROBE, 0)
+        }
+        ControlFrame::Outcome(outcome) => {
+            write_outcome(outcome, out);
+            (kind::OUTCOME, 0)
+        }
     }
 }
 
@@ -371,7 +414,35 @@ fn read_body(kind: u8, flags: u8, body: &mut Reader<'_>) -> Option<ControlFrame>
         kind::OFFER => ControlFrame::Offer {
             service: body.parsed()?,
         },
+        kind::PROBE => ControlFrame::Probe(read_open(body)?),
+        kind::OUTCOME => ControlFrame::Outcome(read_outcome(body)?),
         _ => return None,
+    })
+}
+
+fn write_outcome(outcome: &Outcome, out: &mut Vec<u8>) {
+    out.extend_from_slice(&outcome.age_ms.to_be_bytes());
+    out.extend_from_slice(&outcome.pause_ms.to_be_bytes());
+    match &outcome.reach {
+        Reach::Unknown => out.push(0),
+        Reach::Reached => out.push(1),
+        Reach::Failed(reason) => {
+            out.push(2);
+            write_reason(reason, out);
+        }
+    }
+}
+
+fn read_outcome(body: &mut Reader<'_>) -> Option<Outcome> {
+    Some(Outcome {
+        age_ms: u32::from_be_bytes(body.array()?),
+        pause_ms: u32::from_be_bytes(body.array()?),
+        reach: match body.array()? {
+            [0] => Reach::Unknown,
+            [1] => Reach::Reached,
+            [2] => Reach::Failed(body.reason()?),
+            _ => return None,
+        },
     })
 }
 

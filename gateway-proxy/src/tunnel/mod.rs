@@ -14,8 +14,10 @@ use common::ids::{FlowId, ServiceName};
 use net::identity::{CertificateInfo, Lineage};
 use tokio::net::TcpStream;
 
-use self::frame::{ControlFrame, FlowNumber, FrameError, Open, Resume, ResumeKey};
-use self::receive::{Parser, PeerRequest, ProtocolViolation, ReceiveState, TunnelSide};
+use self::frame::{ControlFrame, FlowNumber, FrameError, Open, Outcome, Resume, ResumeKey};
+use self::receive::{
+    OpenResponse, Parser, PeerRequest, ProtocolViolation, ReceiveState, TunnelSide,
+};
 use crate::admission::{DenyReason, FlowGuard};
 use crate::buffers::{self, Buffer};
 use crate::limits::{DRAIN_TIMEOUT, TUNNEL_READ_BYTES};
@@ -47,6 +49,8 @@ pub struct Tunnel {
 #[derive(Debug)]
 pub enum TunnelRequest {
     Flow(FlowNumber, Box<Open>),
+    /// Core: to answer as for that OPEN, without a flow.
+    Probe(FlowNumber, Box<Open>),
     /// Core: to resume a flow of a tunnel that was lost.
     Resume(FlowNumber, Resume),
     /// Core: to end such a flow.
@@ -254,6 +258,9 @@ impl Tunnel {
                 Some((number, PeerRequest::Open(open))) => {
                     return Ok(TunnelRequest::Flow(number, open));
                 }
+                Some((number, PeerRequest::Probe(open))) => {
+                    return Ok(TunnelRequest::Probe(number, open));
+                }
                 Some((number, PeerRequest::Resume(resume))) => {
                     return Ok(TunnelRequest::Resume(number, resume));
                 }
@@ -291,6 +298,36 @@ impl Tunnel {
 
     pub fn knows_urgent(&self) -> bool {
         self.session.knows_urgent()
+    }
+
+    pub fn knows_outcome(&self) -> bool {
+        self.session.knows_outcome()
+    }
+
+    /// Says what this gateway knows of a flow's destination, if the peer understands that. A
+    /// session that has ended fails with its next frame too.
+    pub fn queue_outcome(&mut self, flow: FlowNumber, outcome: Outcome) {
+        if self.knows_outcome() {
+            drop(self.queue(flow, &ControlFrame::Outcome(outcome)));
+        }
+    }
+
+    /// Waits for the answer to the OPEN or PROBE that this end has queued.
+    ///
+    /// # Errors
+    /// The tunnel cannot be used any more.
+    pub async fn answer_of_peer(&mut self) -> Result<OpenResponse, TunnelError> {
+        loop {
+            if let Some(answer) = self.inbox.flow().and_then(|flow| flow.answer.clone()) {
+                return Ok(answer);
+            }
+            self.read_more().await?;
+        }
+    }
+
+    /// What the peer has said of the current flow's destination since the last call.
+    pub fn take_outcome(&mut self) -> Option<Box<Outcome>> {
+        self.inbox.flow()?.outcome.take()
     }
 
     pub fn is_flushed(&self) -> bool {

@@ -9,8 +9,8 @@ use common::ids::{FlowId, ServiceName};
 use crate::buffers::Buffer;
 use crate::limits::{CONTROL_BODY_BYTES_MAX, DATA_BYTES_MAX, FRAME_HEADER_BYTES};
 use crate::tunnel::frame::{
-    ControlFrame, FLAG_ANSWER, FLAG_OVER, FLAG_SO_FAR, FlowNumber, FrameError, Open, Resume,
-    ResumeKey, kind, parse_body,
+    ControlFrame, FLAG_ANSWER, FLAG_OVER, FLAG_SO_FAR, FlowNumber, FrameError, Open, Outcome,
+    Resume, ResumeKey, kind, parse_body,
 };
 
 /// Which end of the tunnel this is: each may say different things.
@@ -55,6 +55,8 @@ pub struct ReceivedFlow {
     pub request: Option<PeerRequest>,
     /// Who opens: what the other end answered.
     pub answer: Option<OpenResponse>,
+    /// Who opens: what the other end has last said of the destination. Boxed: few flows have one.
+    pub outcome: Option<Box<Outcome>>,
     pub data: Buffer,
     /// All bytes received so far.
     pub received: u64,
@@ -74,6 +76,8 @@ pub struct ReceivedFlow {
 #[derive(Debug)]
 pub enum PeerRequest {
     Open(Box<Open>),
+    /// Core: to answer as for that OPEN.
+    Probe(Box<Open>),
     /// Core: to resume a flow of another connection.
     Resume(Resume),
     /// Core: to end a flow of another connection.
@@ -193,6 +197,13 @@ impl ReceiveState {
             ControlFrame::Over { flow, key } if self.end == TunnelSide::Core && !opens => {
                 return self.put_request(number, PeerRequest::Over(flow, key));
             }
+            ControlFrame::Probe(open) if self.end == TunnelSide::Core && !opens => {
+                return self.put_request(number, PeerRequest::Probe(Box::new(open)));
+            }
+            ControlFrame::Outcome(outcome) if opens => match self.find(number) {
+                Some(flow) => flow.outcome = Some(Box::new(outcome)),
+                None => return self.drop_stale(),
+            },
             ControlFrame::OpenOk if opens => {
                 return self.answer(number, OpenResponse::Accepted);
             }
@@ -205,6 +216,8 @@ impl ReceiveState {
             }
             ControlFrame::Offer { .. }
             | ControlFrame::Open(_)
+            | ControlFrame::Probe(_)
+            | ControlFrame::Outcome(_)
             | ControlFrame::Resume(_)
             | ControlFrame::Over { .. }
             | ControlFrame::OpenOk
@@ -300,6 +313,7 @@ impl ReceivedFlow {
             number,
             request: None,
             answer: None,
+            outcome: None,
             data: Buffer::default(),
             received: 0,
             urgent: None,
@@ -483,7 +497,7 @@ impl Header {
         };
         let length = usize::from(u16::from_be_bytes([l0, l1]));
         let flow = u32::from_be_bytes([f0, f1, f2, f3]);
-        if !(kind::OPEN..=kind::URGENT).contains(&kind) {
+        if !(kind::OPEN..=kind::OUTCOME).contains(&kind) {
             return Err(FrameError::UnknownType(kind));
         }
         let known = match kind {

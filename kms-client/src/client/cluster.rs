@@ -57,6 +57,7 @@ impl Client {
         let request = v1::GetClusterStatusRequest {
             addresses_only: true,
             with_security: false,
+            delivery: None,
         };
         // Older nodes send no format.
         Ok(self.call(request).await?.archive_format.max(1))

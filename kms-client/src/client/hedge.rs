@@ -89,6 +89,7 @@ impl Inner {
         let message = v1::GetClusterStatusRequest {
             addresses_only: true,
             with_security: false,
+            delivery: None,
         };
         let request = request_in(self.generation.get(), message);
         let response = unary(node.channel.clone(), request).await.ok();

@@ -18,6 +18,7 @@ mod call;
 mod certificates;
 mod cluster;
 mod crypto;
+mod delivery;
 mod destructions;
 mod devices;
 mod documents;

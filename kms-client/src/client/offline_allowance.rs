@@ -57,6 +57,7 @@ impl Client {
         let request = v1::GetClusterStatusRequest {
             addresses_only: true,
             with_security: false,
+            delivery: None,
         };
         let seconds = self.call(request).await?.default_offline_allowance_s;
         Ok(Duration::from_secs(

@@ -102,6 +102,7 @@ async fn refresh(nodes: &Nodes, dir: Option<IdentityDir>, seen: &SeenGeneration)
         let message = v1::GetClusterStatusRequest {
             addresses_only,
             with_security: false,
+            delivery: None,
         };
         let request = request_in(seen.get(), message);
         if let Ok(Ok(response)) = timeout(ATTEMPT_MAX, unary(node.channel, request)).await

@@ -40,6 +40,7 @@ impl Client {
         let request = v1::GetClusterStatusRequest {
             addresses_only: false,
             with_security: true,
+            delivery: None,
         };
         let mut response = self.call(request).await?;
         let review = SecurityReview::from_wire(response.security.take());

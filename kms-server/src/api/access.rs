@@ -60,7 +60,8 @@ pub(crate) async fn refused_identities(
     let members = node.replica.status().members;
     let mut queries = Vec::new();
     for other in members.iter().filter(|it| it.node_id != node.id) {
-        let status = node.peers.status(other.node_id, &other.member);
+        let request = ward_proto::peer::v1::GetNodeStatusRequest::default();
+        let status = node.peers.status(other.node_id, &other.member, request);
         queries.push(tokio::time::timeout(node.peers.status_timeout, status));
     }
     let answers = join_all(queries).await.into_iter().flatten().flatten();

@@ -32,6 +32,7 @@ use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, PendingContainments, Progress};
 use crate::crypto::CryptoEngine;
+use crate::delivery::ReceivedReports;
 use crate::limits::REQUEST_DEADLINE;
 use crate::policy;
 use crate::quota::Quotas;
@@ -91,6 +92,7 @@ pub(crate) struct NodeContext {
     /// Which containments this node waits for, and since when.
     pub(crate) waits: PendingContainments,
     pub(crate) leases: Leases,
+    pub(crate) deliveries: ReceivedReports,
     /// What it has found out about its seals and about other generations.
     pub(crate) checks: NodeChecks,
     /// Limits watch streams by the caller's SPIFFE URI.

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use common::confirmed_time::{CONFIRMATION, TOLERANCE_MS};
 use common::document::{DOCUMENT_BYTES_MAX, DocumentKind};
 use common::reason::Reason;
+use serde::de::DeserializeOwned;
 use ward_proto::admin::v1::{
     DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
 };
@@ -190,6 +191,21 @@ pub(crate) fn has_enforced_segments(node: &NodeContext) -> Option<bool> {
         }
     }
     Some(false)
+}
+
+/// When a document was written, and its body. `None` also if it cannot be read.
+pub(crate) fn parsed<T: DeserializeOwned>(
+    node: &NodeContext,
+    kind: DocumentKind,
+    name: &str,
+) -> Option<(u64, T)> {
+    let key = key(kind, name);
+    let document = node.replica.read(|index| index.document(&key).cloned())?;
+
+    let path = RecordPath::document(&key);
+    let body = node.crypto.open_record(&path, &document.sealed).ok()?;
+    let body = serde_json::from_slice(body.expose()).ok()?;
+    Some((document.written_ms, body))
 }
 
 fn parse_time_ms(body: &[u8]) -> Option<u64> {

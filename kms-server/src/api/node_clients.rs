@@ -46,15 +46,16 @@ impl NodeClients {
         &self,
         node: NodeId,
         member: &Member,
+        request: GetNodeStatusRequest,
     ) -> Result<GetNodeStatusResponse, Status> {
-        let request = request_for(node, GetNodeStatusRequest {});
+        let request = request_for(node, request);
         let answer = self.client(node, member).get_node_status(request).await?;
         Ok(answer.into_inner())
     }
 
     /// Requests a member's fitness to lead; one that does not respond is unable.
     pub(crate) async fn fitness(&self, node: NodeId, member: &Member) -> LeaderFitness {
-        let request = request_for(node, GetNodeStatusRequest {});
+        let request = request_for(node, GetNodeStatusRequest::default());
         let mut client = self.client(node, member);
         let response = client.get_node_status(request);
         match tokio::time::timeout(self.status_timeout, response).await {
@@ -68,7 +69,7 @@ impl NodeClients {
 
     /// Requests the time of a member's clock; none if it does not respond in time.
     pub(crate) async fn wall_ms(&self, node: NodeId, member: &Member) -> Option<u64> {
-        let response = self.status(node, member);
+        let response = self.status(node, member, GetNodeStatusRequest::default());
         let status = tokio::time::timeout(self.status_timeout, response).await;
         let wall_ms = status.ok()?.ok()?.wall_ms;
         (wall_ms > 0).then_some(wall_ms)

@@ -81,6 +81,7 @@ services! {
         ReportRoutesRequest: Forward = routes::follow::report;
         GetPortRulesRequest: Read = port_rules::get;
         ReportSettingsRequest: Forward = gateways::settings::report;
+        ReportDeliveryRequest: Read = gateways::delivery::report;
     }
 
     v1::document_service_server, Unsealed, REQUEST_BYTES_MAX {
@@ -403,7 +404,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 141);
+        assert_eq!(paths.len(), 142);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -27,6 +27,7 @@ use crate::backup::TargetSettings;
 use crate::config::Config;
 use crate::containment::{Leases, PendingContainments};
 use crate::crypto::CryptoEngine;
+use crate::delivery::ReceivedReports;
 use crate::limits::{
     IDENTITY_REQUESTS_PER_SECOND, USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX, WATCHES_MAX,
     WATCHES_PER_IDENTITY_MAX,
@@ -113,6 +114,7 @@ pub(super) async fn assemble(
         security_reviews: SerialWork::default(),
         waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
+        deliveries: ReceivedReports::default(),
         checks: NodeChecks::new(layout.root()),
         watches: KeyedLimiter::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
         use_streams: KeyedLimiter::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use tonic::Status;
-use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway};
-use ward_proto::v1::{NodeStatus, RefusedIdentity};
+use ward_proto::peer::v1::{
+    GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway, ReceivedDelivery,
+};
+use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity};
 
 use crate::api::cluster::node_status;
 use crate::api::context::NodeContext;
@@ -30,6 +32,12 @@ impl PeerHandler for Handler {
 
     fn gateways(&self) -> Vec<HeardGateway> {
         self.0.leases.gateway_health(sys::clock::monotonic())
+    }
+
+    fn deliveries(&self, query: DeliveryQuery) -> Vec<ReceivedDelivery> {
+        let now = sys::clock::monotonic();
+        let received = self.0.deliveries.recent(&query.into(), now);
+        received.into_iter().map(Into::into).collect()
     }
 
     fn refused_identities(&self) -> Vec<RefusedIdentity> {

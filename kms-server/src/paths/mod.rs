@@ -11,3 +11,4 @@ mod route;
 pub(crate) use judge::{Site, lost_by_change, lost_by_seal, missing_now};
 pub(crate) use obstacle::MissingPath;
 pub(crate) use records::path_records;
+pub(crate) use route::unlisted_cores;

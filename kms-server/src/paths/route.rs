@@ -20,6 +20,8 @@ pub(super) struct Route {
     /// Whether an edge of the route knows a core that serves it, also if that edge is revoked.
     pub(super) has_core: bool,
     pub(super) paths: Vec<Path>,
+    /// Each edge that has one core for it, with another core that serves it too.
+    unlisted: Vec<(String, String)>,
 }
 
 /// Two accepted gateways that have started, and are meant to serve a route together.
@@ -63,12 +65,25 @@ pub(super) fn routes(index: &Index) -> Result<BTreeMap<RouteKey, Route>, DecodeE
     Ok(routes)
 }
 
+/// The edges that have one core for a route, each with another core that serves that route too.
+pub(crate) fn unlisted_cores(index: &Index) -> BTreeSet<(String, String)> {
+    if index.cores().nth(1).is_none() {
+        return BTreeSet::new();
+    }
+
+    // The status names a malformed message with the routes.
+    let routes = routes(index).unwrap_or_default();
+    routes.into_values().flat_map(|it| it.unlisted).collect()
+}
+
 struct Gateways<'a> {
     index: &'a Index,
     /// A gateway that has reported none is assumed to know every core, and to serve every route.
     settings: &'a BTreeMap<&'a str, v1::GatewaySettings>,
     /// Core, device and service of everything that the files of cores serve.
     served: BTreeSet<[&'a str; 3]>,
+    /// Edge, device, service and core of each path in the files of edges.
+    listed: BTreeSet<[&'a str; 4]>,
 }
 
 impl<'a> Gateways<'a> {
@@ -80,10 +95,19 @@ impl<'a> Gateways<'a> {
             }
         }
 
+        let mut listed = BTreeSet::new();
+        for (edge, reported) in settings {
+            for route in &reported.routes {
+                let cores = route.cores.iter();
+                listed.extend(cores.map(|core| [*edge, &route.device_id, &route.service, core]));
+            }
+        }
+
         Self {
             index,
             settings,
             served,
+            listed,
         }
     }
 
@@ -135,6 +159,9 @@ impl<'a> Gateways<'a> {
             let reported = self.settings.get(edge.as_str());
             let is_known = |core: &&String| reported.is_none_or(|it| it.cores.contains(*core));
             self.add_edge(&mut route, key, &edge, cores.iter().filter(is_known));
+
+            let cores = cores.iter().map(|core| (core.as_str(), is_known(&core)));
+            self.add_unlisted(&mut route, &edge, cores);
         }
         route
     }
@@ -166,6 +193,33 @@ impl<'a> Gateways<'a> {
             self.served.contains(&name) || !self.settings.contains_key(core.as_str())
         };
         self.add_edge(route, &key, edge, written.cores.iter().filter(is_served));
+
+        let serving = self.index.cores().filter(|core| {
+            let name = [*core, key.device_id.as_str(), key.service.as_str()];
+            self.served.contains(&name)
+        });
+        let is_listed = |core: &str| {
+            self.listed
+                .contains(&[edge, &key.device_id, &key.service, core])
+        };
+        self.add_unlisted(route, edge, serving.map(|core| (core, is_listed(core))));
+    }
+
+    /// `cores` has those that serve the route, and whether the edge lists each.
+    fn add_unlisted<'c>(
+        &self,
+        route: &mut Route,
+        edge: &str,
+        cores: impl Iterator<Item = (&'c str, bool)>,
+    ) {
+        let started = cores.filter(|(core, _)| self.has_started(core, GatewayRole::Core));
+        let (listed, others): (Vec<_>, Vec<_>) = started.partition(|(_, is_listed)| *is_listed);
+
+        if let ([_], [(spare, _), ..]) = (listed.as_slice(), others.as_slice())
+            && self.has_started(edge, GatewayRole::Edge)
+        {
+            route.unlisted.push((edge.to_owned(), (*spare).to_owned()));
+        }
     }
 
     /// Adds the paths from one edge through these cores.

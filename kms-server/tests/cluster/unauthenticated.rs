@@ -84,7 +84,7 @@ async fn an_operator_is_no_peer() {
     let peer = &cluster.nodes[0].file.listen.peer;
     let mut client = PeerServiceClient::new(channel(peer, as_operator(&cluster)).await);
     let refused = client
-        .get_node_status(GetNodeStatusRequest {})
+        .get_node_status(GetNodeStatusRequest::default())
         .await
         .err()
         .unwrap();

@@ -7,11 +7,13 @@
 //! * Values as people type them: `values.rs`
 //! * The fields by name, as in CSV: `fields.rs`
 //! * Routes that lead back to themselves: `graph.rs`
+//! * Whether a route delivers, as gateways and nodes report it: `delivery.rs`
 //! * Which services the policies let a device reach: `flow_policy.rs`
 
 mod allow_mode;
 #[cfg(feature = "checks")]
 pub mod check;
+pub mod delivery;
 #[cfg(feature = "checks")]
 pub mod fields;
 #[cfg(feature = "flow-policy")]

@@ -15,6 +15,7 @@ const FILES: &[&str] = &[
     "ward/v1/devices.proto",
     "ward/v1/certificates.proto",
     "ward/v1/join.proto",
+    "ward/v1/delivery.proto",
     "ward/v1/cluster.proto",
     "ward/v1/watch.proto",
     "ward/v1/gateways.proto",

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::delivery;
 use super::problem::Severity;
 
 /// A part of an installation that passes or fails the check as a whole.
@@ -13,6 +14,8 @@ pub enum Area {
     Seals,
     Gateways,
     Routes,
+    /// Whether the traffic of routes arrives, and their spares work.
+    Delivery,
     /// The rules on the hosts of gateways. The tool adds those of enforced segments.
     Firewalls,
     Backups,
@@ -24,11 +27,12 @@ pub enum Area {
 }
 
 impl Area {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Quorum,
         Self::Seals,
         Self::Gateways,
         Self::Routes,
+        Self::Delivery,
         Self::Firewalls,
         Self::Backups,
         Self::Disks,
@@ -45,6 +49,7 @@ impl Area {
             Self::Seals => "seals",
             Self::Gateways => "gateways",
             Self::Routes => "routes",
+            Self::Delivery => "delivery",
             Self::Firewalls => "firewalls",
             Self::Backups => "backups",
             Self::Disks => "disks",
@@ -59,8 +64,9 @@ impl Area {
         match self {
             Self::Quorum => "the leader and all nodes answered without a fault",
             Self::Seals => "no node is sealed, and every automatic seal has opened",
-            Self::Gateways => "each reported that it serves its devices",
+            Self::Gateways => "each has a lease, and reported no fault",
             Self::Routes => "all are in force",
+            Self::Delivery => delivery::EVIDENCE,
             Self::Firewalls => "each gateway has the rules that its routes need, if any",
             Self::Backups => "one is verified, and every node can write to the target",
             Self::Disks => "each node and gateway reported enough space",

@@ -84,6 +84,15 @@ impl AreaResults {
         if let Some(found) = route_status(status) {
             all.add(Area::Routes, &Owner::Cluster, found);
         }
+        if status.delivery.is_none() && !status.gateways.is_empty() {
+            let missing = "the node did not report it; upgrade the nodes";
+            all.add(Area::Delivery, &Owner::Cluster, Status::unknown(missing));
+        }
+
+        // One voter is a trial. Two stop more often than one, and are usually what is left of three.
+        if status.nodes.iter().filter(|node| node.voter).count() == 2 {
+            all.add(Area::Quorum, &Owner::Cluster, Problem::TwoVoters);
+        }
         all
     }
 
@@ -154,6 +163,7 @@ impl AreaResults {
             Subject::NodeSeal(id) => (Area::Seals, Owner::Node(*id)),
             Subject::Group(id) | Subject::Gateway(id) => (Area::Gateways, Owner::Named(id.clone())),
             Subject::Paths => (Area::Routes, Owner::Cluster),
+            Subject::Delivery(_) => (Area::Delivery, Owner::Cluster),
             Subject::NodeBackups(id) => (Area::Backups, Owner::Node(*id)),
             // Without a target there is nowhere to search for another generation.
             Subject::Generation if !has_schedule && verdict.is_healthy().is_none() => return,

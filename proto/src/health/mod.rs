@@ -12,6 +12,7 @@ mod backups;
 mod check;
 #[cfg(test)]
 mod check_tests;
+mod delivery;
 mod disks;
 mod floating;
 mod gateways;
@@ -27,6 +28,7 @@ use std::collections::BTreeMap;
 
 use common::status::Status;
 use common::text::first_of;
+use routes::delivery::ClusterDelivery;
 
 pub use self::area::{Area, AreaState, AreaVerdict};
 use self::check::AreaResults;
@@ -50,6 +52,7 @@ pub struct Health {
     disks: ClusterDisks,
     area_results: AreaResults,
     programs: ClusterPrograms,
+    delivery: Option<ClusterDelivery>,
     has_enforced_segments: Option<bool>,
 }
 
@@ -59,10 +62,12 @@ impl Health {
     pub fn assess(status: &GetClusterStatusResponse, now_ms: u64) -> Self {
         let backups = status.backups.as_ref();
         let disks = disks::reported(status);
+        let delivery = status.delivery.clone().map(ClusterDelivery::from);
 
         let mut verdicts = BTreeMap::new();
         verdicts.extend(nodes::assess(status));
         verdicts.extend(gateways::assess(status));
+        verdicts.extend(delivery::assess(delivery.as_ref()));
         verdicts.extend(disks::assess(status, &disks));
         verdicts.extend(backups::assess(status, now_ms));
         verdicts.extend(seals::assess(status));
@@ -71,6 +76,7 @@ impl Health {
             area_results: AreaResults::collect(status, &verdicts, &disks),
             verdicts,
             disks,
+            delivery,
             programs: ClusterPrograms::reported(status),
             has_enforced_segments: status.has_enforced_segments,
             backup_coverage: backups.map(|backups| backups::coverage(backups, now_ms)),
@@ -124,6 +130,12 @@ impl Health {
     #[must_use]
     pub fn programs(&self) -> &ClusterPrograms {
         &self.programs
+    }
+
+    /// `None` unless it was requested, and the node knows it.
+    #[must_use]
+    pub fn delivery(&self) -> Option<&ClusterDelivery> {
+        self.delivery.as_ref()
     }
 
     /// False only if the node has reported that no network segment is enforced.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use common::disk::{DISK_REMEDY, DiskReport};
 use common::text::{counted, first_of};
 use common::time::rounded;
+use routes::delivery::{DeliveryState, RouteDelivery, SpareFault};
 
 use crate::v1::Ailment;
 
@@ -36,6 +37,8 @@ pub enum Problem {
         failure_tolerance: u32,
     },
     NodeFailing(FailingNode),
+    /// There are two voters, so the failure of either stops the cluster.
+    TwoVoters,
     /// The node reports no fault, and no leader confirms that it takes part.
     NodeUnconfirmed,
     /// A learner, which votes once it has been caught up for `needed`.
@@ -60,6 +63,10 @@ pub enum Problem {
     GatewayFailing(Vec<GatewayFault>),
     /// The gateway's only fault is that it cannot check its firewall rules.
     FirewallUnconfirmed(Vec<GatewayFault>),
+
+    /// A route that is in use fails, or its life support is quiet.
+    NotDelivered(RouteDelivery),
+    NoSpare(SpareFault),
 
     /// One of these disks of a process has little space or time left.
     DiskLow(Vec<DiskReport>),
@@ -122,6 +129,7 @@ impl Problem {
             | Self::GroupUnserved
             | Self::LeaseExpired(_)
             | Self::GatewayFailing(_)
+            | Self::NotDelivered(_)
             | Self::DiskFull(_)
             | Self::NoVerifiedBackup(_)
             | Self::BackupFailing { .. }
@@ -141,7 +149,9 @@ impl Problem {
 
             Self::NodeCatchingUp { .. }
             | Self::DeletionsPostponed(_)
+            | Self::TwoVoters
             | Self::GatewayStartsOrStops
+            | Self::NoSpare(_)
             | Self::DiskLow(_)
             | Self::UnsavedChanges(_)
             | Self::UnsavedKeys { .. }
@@ -172,6 +182,12 @@ impl Problem {
                 "enrol and start an edge (`ward token add ID --role edge`, for a group with \
                  `--group GROUP`), or move or retire the devices"
             }
+            Self::TwoVoters => "add a third node",
+            Self::NotDelivered(route) if route.state == DeliveryState::Quiet => {
+                "check the device, its cable and the edge's firewall, or run `ward device absence`"
+            }
+            Self::NotDelivered(_) => "see `ward device diagnose`",
+            Self::NoSpare(fault) => fault.remedy(),
             Self::LeaseUnknown => "start it, or revoke it if it is out of use",
             Self::FirewallUnconfirmed(_) => "enable ward-gateway-rules-follow on its host",
             Self::ConditionUnreported => "upgrade it, so that it reports its condition",
@@ -202,6 +218,7 @@ impl fmt::Display for Problem {
                 &unhealthy_cluster(failing, (*failure_tolerance == 0).then_some(risk))
             }
             Self::NodeFailing(node) => &node.faults_text(),
+            Self::TwoVoters => "two nodes vote, so the failure of either stops the cluster",
             Self::NodeUnconfirmed => "no leader confirms that it takes part",
             Self::NodeCatchingUp { .. } => "it is catching up, and has no vote yet",
             Self::DeletionsPostponed(all) => &format!("postponed: {}", joined(all, "; ")),
@@ -216,6 +233,8 @@ impl fmt::Display for Problem {
             Self::ConditionUnreported => "has a lease",
             Self::GatewayStartsOrStops => "starting or stopping",
             Self::GatewayFailing(all) | Self::FirewallUnconfirmed(all) => &joined(all, "; "),
+            Self::NotDelivered(route) => &undelivered(route),
+            Self::NoSpare(fault) => &fault.to_string(),
             Self::DiskLow(all) | Self::DiskFull(all) => &joined(all, "; "),
 
             Self::BackupsUnreported => "the node that answered is too old to report backups",
@@ -378,6 +397,19 @@ fn unhealthy_cluster(failing: &[FailingNode], consequence: Option<&str>) -> Stri
         .map(named)
         .chain(consequence.map(str::to_owned));
     format!("the cluster is not healthy: {}", joined(causes, "; "))
+}
+
+/// A caller who may not list routes gets no names.
+fn undelivered(route: &RouteDelivery) -> String {
+    let gateway = &route.gateway;
+    let verdict = route.text();
+    if route.device.is_empty() {
+        return format!("a route at {gateway} {verdict}");
+    }
+
+    let device = &route.device;
+    let service = &route.service;
+    format!("the route of {device} to {service} at {gateway} {verdict}")
 }
 
 fn unsaved_keys(names: &[String], more: u64) -> String {

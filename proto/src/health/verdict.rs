@@ -18,6 +18,9 @@ pub enum Subject {
     Gateway(String),
     /// The paths of life support. Only with a problem.
     Paths,
+    /// Whether traffic arrives: one good verdict, or a problem for each route and spare that fails,
+    /// the worst first. Only if the status was requested with it.
+    Delivery(usize),
     /// The disks of a process. Those of an edge only while they lack space.
     Disks(DiskOwner),
     /// What the verified backups cover.

@@ -96,6 +96,7 @@ impl System {
                 Subject::Deletions => (&mut system.nodes, "Deletions".to_owned()),
                 Subject::Group(id) | Subject::Gateway(id) => (&mut system.gateways, id.clone()),
                 Subject::Paths => (&mut system.gateways, "Life support".to_owned()),
+                Subject::Delivery(_) => (&mut system.gateways, "Delivery".to_owned()),
                 Subject::Disks(DiskOwner::Node(id)) => (&mut system.disks, format!("node-{id}")),
                 Subject::Disks(DiskOwner::Gateway(id)) => (&mut system.disks, id.clone()),
                 Subject::Backups => (&mut system.backups, String::new()),

@@ -1,5 +1,7 @@
 //! Offers a flow to one core after the other, and decides when it may be retried.
 
+use std::time::Instant;
+
 use common::ids::{DeviceId, GatewayId};
 use protocols::protocol::Protocol;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -7,15 +9,16 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use super::ForwardToCore;
 use crate::admission::FlowGuard;
 use crate::admission::refusal::RejectReason;
+use crate::delivery::{Cause, PathUse};
 use crate::edge::core_health::HealthRank;
-use crate::edge::core_selector::Candidate;
+use crate::edge::core_selector::{Candidate, Candidates};
 use crate::edge::dial::DialError;
 use crate::edge::pool::{PooledTunnel, TunnelGeneration, TunnelPool};
 use crate::edge::resume::ResumeClient;
 use crate::edge::{DeviceConnection, plaintext, report};
 use crate::flow::registry::FlowRecord;
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse};
-use crate::limits::REFUSAL_LINES_MAX;
+use crate::limits::{REFUSAL_LINES_MAX, UNANSWERED_TIME_MIN};
 use crate::socket::LocalConnection;
 use crate::telemetry;
 use crate::tunnel::frame::{ControlFrame, FlowNumber, Open, ResumeKey};
@@ -46,16 +49,21 @@ impl ForwardToCore {
         let mut failed_attempt = None;
         let mut reason = RejectReason::CoreUnreachable;
 
-        // Bytes that were sent to a core cannot be sent again in plain text. So with a fallback,
-        // `may_be_rejected` delays reading from the device until the core has accepted.
+        // Bytes that were sent to a core may have reached the server, so they cannot be sent again:
+        // neither on another tunnel, nor in plain text. While the route fails, they may have to
+        // wait here in their order.
         let has_plaintext_fallback = self.route.plain.is_some() && guard.would_admit_plaintext();
+        let must_hold_back =
+            guard.is_critical() || has_plaintext_fallback || self.cores.tracker().is_failing();
 
-        for mut core in self.cores.untried() {
-            core.options.may_be_rejected |= has_plaintext_fallback;
-            match self.open_at(core, connection, record, open, guard).await {
+        let mut cores = self.cores.untried();
+        while let Some(core) = cores.next(must_hold_back) {
+            let began = sys::clock::monotonic();
+            match self.open_at(&core, connection, record, open, guard).await {
                 AttemptOutcome::Ended(result) => return Ok(result),
                 AttemptOutcome::Refused(result) => {
-                    failed_attempt = Some(more_relevant(failed_attempt.take(), result))
+                    note_time_spent(&mut cores, &core, &result.ending, began);
+                    failed_attempt = Some(more_relevant(failed_attempt.take(), result));
                 }
                 AttemptOutcome::Unreached => {}
                 AttemptOutcome::Congested => reason = RejectReason::Overloaded,
@@ -83,7 +91,7 @@ impl ForwardToCore {
     /// `Ended` is final. After every other outcome the caller may try another core.
     async fn open_at(
         &self,
-        core: Candidate<'_>,
+        core: &Candidate<'_>,
         connection: &mut DeviceConnection,
         record: &FlowRecord,
         open: &mut Open,
@@ -105,32 +113,11 @@ impl ForwardToCore {
                         ending,
                     ));
                 }
-                Err(NoTunnel::Dial(error)) => {
-                    let device = &record.info().device;
-                    let id = &core.pool.core().id;
-                    let why = common::error::with_causes(&error);
-                    if let Some(Line { left_out }) = NO_TUNNEL.next((device.clone(), id.clone())) {
-                        tracing::warn!(%device, core = %id, error = why, left_out, "no tunnel");
-                    }
-                    connection
-                        .detail
-                        .get_or_insert(format!("{id}: {why}").into());
-
-                    // `Congested` is this gateway's own limit on new tunnels. It must not pass for
-                    // an outage of the core, unless the core is known to be unreachable anyway.
-                    // Ranks are ordered best first, and the last, `Away`, means unreachable.
-                    let is_only_congested = matches!(error, DialError::Congested)
-                        && core.pool.connector().rank() < HealthRank::Away;
-                    return if is_only_congested {
-                        AttemptOutcome::Congested
-                    } else {
-                        AttemptOutcome::Unreached
-                    };
-                }
+                Err(NoTunnel::Dial(error)) => return self.without_tunnel(core, connection, &error),
             };
 
             let (ended, retry) = self
-                .attempt(&core, connection, pooled_tunnel, record, open, guard)
+                .attempt(core, connection, pooled_tunnel, record, open, guard)
                 .await;
 
             match retry {
@@ -146,6 +133,40 @@ impl ForwardToCore {
                 RetryDecision::No => return AttemptOutcome::Ended(ended),
             }
         }
+    }
+
+    /// Logs and records that no tunnel to this core could be made.
+    fn without_tunnel(
+        &self,
+        core: &Candidate<'_>,
+        connection: &mut DeviceConnection,
+        error: &DialError,
+    ) -> AttemptOutcome {
+        let device = &self.route.device;
+        let id = &core.pool.core().id;
+        let why = common::error::with_causes(error);
+        if let Some(Line { left_out }) = NO_TUNNEL.next((device.clone(), id.clone())) {
+            tracing::warn!(%device, core = %id, error = why, left_out, "no tunnel");
+        }
+        connection
+            .detail
+            .get_or_insert(format!("{id}: {why}").into());
+
+        // `Congested` is this gateway's own limit on new tunnels. It must not pass for an outage of
+        // the core, unless the core is known to be unreachable anyway.
+        let is_away = core.pool.connector().rank() == HealthRank::Away;
+        if matches!(error, DialError::Congested) && !is_away {
+            return AttemptOutcome::Congested;
+        }
+
+        // The core's health says when an outage ends, which may be before the next probe.
+        if !is_away {
+            let now = sys::clock::monotonic();
+            self.cores
+                .tracker()
+                .path_failed(core.path, error.cause(), now);
+        }
+        AttemptOutcome::Unreached
     }
 
     /// Opens a device's flow on the tunnel `taken`, and forwards it until it ends or is rejected.
@@ -176,6 +197,8 @@ impl ForwardToCore {
         let taps = record.open(connection.first_bytes.taps(), Some(&pool.core().id));
         let counted_at_core = pool.connector().health().count_flow();
 
+        let mut path = PathUse::new(self.cores.tracker(), core.path);
+
         // If the core was revoked since the handshake, the tunnel is treated as lost.
         let begun = match tunnel.admit(guard) {
             Ok(()) => begin(&mut tunnel, open),
@@ -190,6 +213,7 @@ impl ForwardToCore {
                     guard,
                     replay_kib: open.replay_kib,
                     next_tunnel: &mut resume,
+                    path: Some(&mut path),
                 };
                 flow::run_opening(parts, taps, core.options).await
             }
@@ -225,8 +249,15 @@ impl ForwardToCore {
             update_health(pool, &report, made, reused);
         }
 
+        let cause = failure_of(&report, path.is_peer_failing(), started_at);
+        let retry = RetryDecision::after(&report, cause, reused);
+        if let Some(cause) = cause.filter(|_| retry != RetryDecision::Fresh) {
+            self.cores
+                .tracker()
+                .path_failed(core.path, cause, started_at);
+        }
+
         connection.detail = report::core_answer(&pool.core().id, &report);
-        let retry = RetryDecision::after(&report, reused);
         (report, retry)
     }
 }
@@ -245,27 +276,48 @@ fn update_health(pool: &TunnelPool, report: &FlowResult, made: TunnelGeneration,
     if is_expired || report.answered {
         pool.connector().set_expired(made, is_expired);
     }
+
+    let is_lost = matches!(report.ending, FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer);
+    if is_lost && reused && !report.answered {
+        pool.lost();
+    }
+}
+
+/// Why a flow that was opened at `began` has not reached its server. `None` if the core has
+/// accepted it, or it has ended too early to show anything.
+pub(super) fn failure_of(report: &FlowResult, is_own: bool, began: Instant) -> Option<Cause> {
     match &report.ending {
-        FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer if !report.answered => {
-            if reused {
-                pool.lost()
-            } else {
-                // It may not take the device's certificate, while another core does.
-                pool.connector().takes_flows(false)
-            }
+        FlowEnd::Rejected { reason, retryable } => {
+            Some(Cause::of_refusal(reason, is_own || *retryable))
         }
-        FlowEnd::Rejected { retryable, .. } => pool.connector().takes_flows(!retryable),
-        FlowEnd::Finished
-        | FlowEnd::LocalLost(_)
-        | FlowEnd::Refused(_)
-        | FlowEnd::Aborted(_)
-        | FlowEnd::TunnelLost(_)
-        | FlowEnd::NoAnswer
-        | FlowEnd::Revoked(_) => {
-            if report.answered {
-                pool.connector().takes_flows(true);
-            }
+        _ if report.answered => None,
+        FlowEnd::TunnelLost(error) if error.is_expiry() => {
+            Some(RejectReason::CertificateExpired.into())
         }
+        FlowEnd::TunnelLost(_) => Some(RejectReason::CoreUnreachable.into()),
+        FlowEnd::NoAnswer => Some(Cause::NO_ANSWER),
+        // The device has given up.
+        FlowEnd::LocalLost(_) => {
+            (began.elapsed() >= UNANSWERED_TIME_MIN).then_some(Cause::NO_ANSWER)
+        }
+        FlowEnd::Finished | FlowEnd::Refused(_) | FlowEnd::Aborted(_) | FlowEnd::Revoked(_) => None,
+    }
+}
+
+/// Decides whether the flow returns to a core that it has given up early.
+fn note_time_spent(
+    cores: &mut Candidates<'_>,
+    core: &Candidate<'_>,
+    ending: &FlowEnd,
+    began: Instant,
+) {
+    let timeouts = core.pool.timeouts();
+    let spent = began.elapsed();
+
+    if matches!(ending, FlowEnd::NoAnswer) && spent < timeouts.open {
+        cores.interrupt(core.path);
+    } else if matches!(ending, FlowEnd::Rejected { .. }) && spent >= timeouts.upstream_connect {
+        cores.forget_interrupted();
     }
 }
 
@@ -281,9 +333,19 @@ enum AttemptOutcome {
 }
 
 /// Chooses between two cores' results: a refusal by a reachable core takes precedence over a core
-/// that is unreachable.
+/// that is unreachable, and one that may end over one that stays, so that the flow can be held.
 fn more_relevant(former: Option<FlowResult>, report: FlowResult) -> FlowResult {
+    let is_final = |it: &FlowResult| {
+        matches!(
+            it.ending,
+            FlowEnd::Rejected {
+                retryable: false,
+                ..
+            }
+        )
+    };
     match former {
+        Some(former) if is_final(&former) && !plaintext::was_never_sent(&report) => report,
         Some(former) if !plaintext::was_never_sent(&former) => former,
         Some(_) | None => report,
     }
@@ -310,7 +372,7 @@ impl RetryDecision {
     /// same core gateway on a new tunnel (`Fresh`), at another core (`Elsewhere`), or not at all.
     ///
     /// `reused` is true if the attempt used an idle tunnel from the pool rather than a new one.
-    fn after(report: &FlowResult, reused: bool) -> Self {
+    fn after(report: &FlowResult, cause: Option<Cause>, reused: bool) -> Self {
         // The server may or may not have received these bytes. Starting again could lose or
         // duplicate a part of the device's stream.
         if report.sent > 0 {
@@ -325,13 +387,10 @@ impl RetryDecision {
             FlowEnd::TunnelLost(_) if reused => Self::Fresh,
 
             // This core cannot serve the flow now, but another one may.
-            FlowEnd::TunnelLost(_)
-            | FlowEnd::NoAnswer
-            | FlowEnd::Rejected {
-                retryable: true, ..
-            } => Self::Elsewhere,
+            FlowEnd::TunnelLost(_) | FlowEnd::NoAnswer => Self::Elsewhere,
+            FlowEnd::Rejected { .. } if cause.is_some_and(Cause::is_of_path) => Self::Elsewhere,
 
-            // The flow is over, or has failed for a reason that another core would not change.
+            // The flow is over, or an order or a policy forbids it.
             FlowEnd::Finished
             | FlowEnd::Rejected { .. }
             | FlowEnd::LocalLost(_)

@@ -1,6 +1,8 @@
 //! Going over to another configuration: first what may take time or fail, then what changes. Called
 //! by a reload, and for the cluster's routes.
 
+use std::sync::Arc;
+
 use common::error::Error;
 use common::reason::Reason;
 use net::identity::{Identity, Role as SpiffeRole};
@@ -130,6 +132,7 @@ impl ControlPlane {
         if let (DataPlane::Core { shared, .. }, Some(core)) = (&next.role, next.core) {
             shared.apply(core);
         }
+        self.current_role.store(Arc::new(next.role.clone()));
         self.role = next.role;
         self.containment.serve(config);
         self.renew_device_certificates();

@@ -4,6 +4,7 @@
 mod announce;
 mod apply_config;
 mod archive_format;
+mod delivery;
 mod local_orders;
 mod reports;
 mod retention_reports;
@@ -73,6 +74,8 @@ pub(super) enum DataPlane {
 /// A gateway that can serve.
 pub(super) struct ControlPlane {
     pub(super) role: DataPlane,
+    /// The same, for tasks.
+    current_role: Arc<ArcSwap<DataPlane>>,
     client: Client,
     containment: ContainmentSync,
     announcement: Announcement,
@@ -134,6 +137,7 @@ impl ControlPlane {
         announcement: Announcement,
     ) -> Self {
         Self {
+            current_role: Arc::new(ArcSwap::from_pointee(role.clone())),
             role,
             client,
             containment,
@@ -240,7 +244,9 @@ impl ControlPlane {
     pub(super) fn acknowledge_orders(&mut self, state_dir: &Path) {
         self.containment.load_saved();
         let predecessors = DrainingProcesses::find(state_dir);
+        let delivery = self.monitor_delivery(state_dir, predecessors.clone());
         self.answers = self.containment.answer(predecessors);
+        self.answers.push(delivery);
     }
 
     /// Follows the cluster's routes and reports what comes of them, as the one process of this

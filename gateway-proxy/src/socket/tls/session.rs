@@ -26,8 +26,8 @@ use crate::buffers::Buffer;
 use crate::limits::RECORD_PLAINTEXT_BYTES;
 
 /// What gateways speak inside of TLS, the newest first. Both ends offer all they know, and a
-/// gateway that is older knows the last one alone.
-pub const TUNNEL_PROTOCOLS: [&[u8]; 2] = [b"ward/1.1", ALPN_TUNNEL];
+/// gateway that is older lacks the first ones.
+pub const TUNNEL_PROTOCOLS: [&[u8]; 3] = [b"ward/1.2", b"ward/1.1", ALPN_TUNNEL];
 
 pub struct TlsSession {
     end: End,
@@ -167,6 +167,11 @@ impl TlsSession {
 
     /// Whether the peer of a tunnel knows the frames that `ward/1.1` has and `ward/1` has not.
     pub fn knows_urgent(&self) -> bool {
+        self.knows_outcome() || self.common().alpn_protocol() == Some(TUNNEL_PROTOCOLS[1])
+    }
+
+    /// Whether it knows those of `ward/1.2`: PROBE and OUTCOME.
+    pub fn knows_outcome(&self) -> bool {
         self.common().alpn_protocol() == Some(TUNNEL_PROTOCOLS[0])
     }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use common::ids::{DeviceId, ServiceName};
@@ -18,11 +18,14 @@ use super::repetitions::Repetitions;
 use super::route_limits::RouteLimits;
 use super::source_port::SourcePort;
 use super::{bind, host_name, now_ms, poll_batch};
+use crate::admission::refusal::RejectReason;
 use crate::buffers::Buffer;
 use crate::config::AddressKind;
+use crate::delivery::ServerContact;
 use crate::drain::Drain;
 use crate::firewall::used_sources;
 use crate::limits::{ANSWER_PORT_TIMEOUT, TRACE_PORT_MIN, UDP_IDLE_TIMEOUT_MS};
+use crate::tunnel::frame::Reach;
 
 pub(crate) struct Session {
     socket: SessionSocket,
@@ -32,6 +35,10 @@ pub(crate) struct Session {
     max_delay_ms: u32,
     /// ICMP has reported a loss since the last tick.
     is_unreachable: AtomicBool,
+    /// A datagram of the peer has arrived since then.
+    is_answered: AtomicBool,
+    /// When the first datagram was sent that ICMP has not reported as lost.
+    unreported_since: Option<Instant>,
     device_source: Option<DeviceSource>,
 }
 
@@ -66,6 +73,7 @@ pub(crate) struct SessionOptions {
     pub(crate) source: Option<SocketAddr>,
     /// The session ends when one of them starts: unlike a connection, it may never end by itself.
     pub(crate) ends: Vec<Drain>,
+    pub(crate) contact: ServerContact,
     /// Gets a description for people, at most once a second.
     pub(crate) report_unreachable: Arc<dyn Fn(String) + Send + Sync>,
 }
@@ -85,6 +93,8 @@ impl Session {
             limits,
             max_delay_ms,
             is_unreachable: AtomicBool::new(false),
+            is_answered: AtomicBool::new(false),
+            unreported_since: None,
             device_source: None,
         }
     }
@@ -152,6 +162,8 @@ impl Session {
             limits,
             max_delay_ms,
             is_unreachable: AtomicBool::new(false),
+            is_answered: AtomicBool::new(false),
+            unreported_since: None,
             device_source: None,
         })
     }
@@ -205,6 +217,7 @@ impl Session {
                 && (datagram.source.ip() == self.peer.ip() || self.peer.ip().is_unspecified());
             let arrived_ms = now_ms().saturating_sub(datagram.waited_ms);
             let pushed = if is_peer {
+                self.is_answered.store(true, Ordering::Relaxed);
                 self.limits.push(&self.queue, datagram.bytes, arrived_ms)
             } else {
                 Err(DropReason::SourceDenied)
@@ -235,6 +248,8 @@ impl Session {
     /// Sends a datagram to the peer, or counts it as dropped. Returns whether it was sent.
     pub(crate) fn deliver(&mut self, datagram: &[u8], age_ms: u32, now_ms: u64) -> bool {
         self.queue.mark_active(now_ms);
+        self.unreported_since
+            .get_or_insert_with(sys::clock::monotonic);
         let sent = if self.max_delay_ms > 0 && age_ms > self.max_delay_ms {
             Err(DropReason::Late)
         } else {
@@ -303,6 +318,14 @@ impl Session {
         }
     }
 
+    /// Whether its datagrams arrive, as far as that is known. `None` for a session at a port.
+    pub(crate) fn reach(&self) -> Option<Reach> {
+        let SessionSocket::Connected { options, .. } = &self.socket else {
+            return None;
+        };
+        Some(options.contact.outcome(sys::clock::monotonic()).reach)
+    }
+
     /// Accepts no more datagrams of the peer. At a port, its next one begins another session.
     pub(crate) fn close(&self) {
         self.queue.close();
@@ -336,10 +359,21 @@ impl Session {
         let has_error = matches!(socket.take_error(), Ok(Some(_)));
         self.limits
             .count_drops(DropReason::Unreachable, has_error.into());
+
+        let now = sys::clock::monotonic();
         if self.is_unreachable.swap(false, Ordering::Relaxed) || has_error {
             let detail = format!("{}: ICMP reports that datagrams do not arrive", self.peer);
             (options.report_unreachable)(detail);
+            options
+                .contact
+                .failed(RejectReason::UpstreamUnreachable, now);
+            self.unreported_since = None;
+        } else if self.is_answered.swap(false, Ordering::Relaxed) {
+            options.contact.reached(now);
+        } else if let Some(sent_at) = self.unreported_since.take_if(|at| now >= *at + ICMP_TIME) {
+            options.contact.end_failure_before(sent_at);
         }
+
         let drops = sys::udp::drops(&*socket).unwrap_or(*counted_drops);
         let new = drops.wrapping_sub(std::mem::replace(counted_drops, drops));
         self.limits.count_drops(DropReason::ReceiveBuffer, new);
@@ -381,3 +415,6 @@ impl fmt::Debug for Session {
         write!(out, "Session({})", self.peer)
     }
 }
+
+/// ICMP may take so long: a router searches for a missing host for three seconds.
+const ICMP_TIME: Duration = Duration::from_secs(5);

@@ -76,7 +76,7 @@ impl Membership {
     /// The newest format that a member knows; 0 if it does not answer.
     async fn known_by(&self, node: NodeId) -> u32 {
         let mut client = self.peers.client(node, ChannelKind::Control);
-        let call = client.get_node_status(request_for(node, GetNodeStatusRequest {}));
+        let call = client.get_node_status(request_for(node, GetNodeStatusRequest::default()));
         match tokio::time::timeout(FORMAT_TIMEOUT, call).await {
             Ok(Ok(status)) => status.get_ref().format_known,
             Ok(Err(_)) | Err(_) => 0,

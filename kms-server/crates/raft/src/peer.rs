@@ -11,8 +11,10 @@ use bytes::Bytes;
 use kms_server_state::NodeId;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
-use ward_proto::peer::v1::{GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway};
-use ward_proto::v1::{NodeStatus, RefusedIdentity};
+use ward_proto::peer::v1::{
+    GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway, ReceivedDelivery,
+};
+use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity};
 
 use super::Member;
 
@@ -63,6 +65,11 @@ pub trait PeerHandler: Send + Sync + 'static {
 
     /// The gateways that this node has granted leases to.
     fn gateways(&self) -> Vec<HeardGateway>;
+
+    /// The recent reports of gateways on the delivery of their routes.
+    fn deliveries(&self, _query: DeliveryQuery) -> Vec<ReceivedDelivery> {
+        Vec::new()
+    }
 
     /// The revoked and replaced identities that this node has refused.
     fn refused_identities(&self) -> Vec<RefusedIdentity> {

@@ -142,7 +142,7 @@ impl Replica {
 
     async fn reports_removed(&self, peer: NodeId) -> bool {
         let mut client = self.inner.peers.client(peer, ChannelKind::Control);
-        let call = client.get_node_status(request_for(peer, GetNodeStatusRequest {}));
+        let call = client.get_node_status(request_for(peer, GetNodeStatusRequest::default()));
         let Ok(Err(status)) = tokio::time::timeout(REMOVAL_TIMEOUT, call).await else {
             return false;
         };

@@ -6,6 +6,7 @@ pub(crate) mod archive_format;
 mod assess;
 mod certificates;
 mod clones;
+mod delivery;
 pub(crate) mod fitness;
 mod health;
 pub(crate) mod node_status;

@@ -10,20 +10,24 @@ use common::status::Status;
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
+use routes::delivery::DeliveryQuery;
 use ward_proto::health::{UnassignedAddresses, gateway_runs};
-use ward_proto::peer::v1::{GetNodeStatusResponse, HeardGateway, LeaderView};
+use ward_proto::peer::v1::{GetNodeStatusRequest, GetNodeStatusResponse, HeardGateway, LeaderView};
 use ward_proto::v1::{
     Ailment, EdgeGroup, GatewayHealth, GatewayStatus, GetClusterStatusRequest,
     GetClusterStatusResponse, LeaderContact, ManualSeal, NodeRole, NodeStatus,
 };
 
-use super::{address_conflicts, assess, certificates, clones, health, node_status, security};
+use super::{
+    address_conflicts, assess, certificates, clones, delivery, health, node_status, security,
+};
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::gateways::local_orders;
 use crate::api::request::RequestContext;
 use crate::api::{backups, convert, documents, member_scope};
 use crate::containment::Leases;
+use crate::delivery::Received;
 use crate::policy::Action;
 use crate::raft::MemberStatus;
 use crate::state::{Index, Role, SealKind};
@@ -43,7 +47,17 @@ pub(crate) async fn status(
     if request.addresses_only {
         return Ok(addresses(&call.node));
     }
-    let mut status = gather(&call.node).await;
+
+    let may_list_routes = call.caller.role == Role::Node
+        || (knows_policies && call.authorize_on_cluster(Action::ReadRoutes).is_ok());
+    let query = request.delivery.map(DeliveryQuery::from);
+    let query = query.or_else(|| request.with_security.then(DeliveryQuery::default));
+    let query = query.filter(|_| may_list_routes || is_for_operations(call));
+
+    let mut status = gather(&call.node, query.as_ref()).await;
+    if let Some(delivery) = status.delivery.as_mut().filter(|_| !may_list_routes) {
+        delivery::remove_names(delivery);
+    }
     call.node.replica.read(|index| {
         let Some(own) = member_scope::group_of(index, &call.caller) else {
             status.groups = member_scope::groups(index);
@@ -148,12 +162,29 @@ fn leader_contact(node: &NodeContext) -> LeaderContact {
     }
 }
 
-/// Queries every member at once, each with a timeout.
-pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
+/// Queries every member at once, each with a timeout. The status has `delivery` only with a query.
+pub(crate) async fn gather(
+    node: &NodeContext,
+    delivery_query: Option<&DeliveryQuery>,
+) -> GetClusterStatusResponse {
     let known = node.replica.status();
-    let queries = known.members.iter().map(|member| query(node, member));
-    let reports = join_all(queries).await;
+    let queries = known.members.iter();
+    let mut reports = join_all(queries.map(|member| query(node, member, delivery_query))).await;
+
+    let received = reports.iter_mut().flat_map(|it| it.deliveries.drain(..));
+    let received = received.collect();
     let leader = known.leader.map_or(0, |leader| leader.0);
+
+    let mut status = assemble(node, leader, reports);
+    status.delivery = delivery_query.map(|_| delivery::of(node, &status.gateways, received));
+    status
+}
+
+fn assemble(
+    node: &NodeContext,
+    leader: u64,
+    reports: Vec<MemberReport>,
+) -> GetClusterStatusResponse {
     let mut view = None;
     let mut backup_failure = String::new();
     let mut nodes = Vec::new();
@@ -186,6 +217,7 @@ pub(crate) async fn gather(node: &NodeContext) -> GetClusterStatusResponse {
         route_counts: None,
         has_enforced_segments: None,
         path_fault: None,
+        delivery: None,
         leader_contact: None,
         applied: convert::applied(node.replica.applied_index()),
         served_by: node.id.0,
@@ -223,7 +255,7 @@ pub(crate) struct Outages {
 /// Other members are asked only until no outage is left, so that a slow one rarely delays this.
 pub(crate) async fn outages(node: &NodeContext) -> Outages {
     let known = node.replica.status();
-    let queries = known.members.iter().map(|member| query(node, member));
+    let queries = known.members.iter().map(|member| query(node, member, None));
     let mut queries: FuturesUnordered<_> = queries.collect();
     let leader = known.leader.map_or(0, |leader| leader.0);
 
@@ -303,33 +335,46 @@ struct MemberReport {
     /// What it observes of the others, if it leads.
     leader_view: Option<LeaderView>,
     gateways: Vec<HeardGateway>,
+    deliveries: Vec<Received>,
 }
 
 /// Queries a member. If it does not respond in time, the report has what this node knows of it.
-async fn query(node: &NodeContext, known: &MemberStatus) -> MemberReport {
+async fn query(
+    node: &NodeContext,
+    known: &MemberStatus,
+    delivery_query: Option<&DeliveryQuery>,
+) -> MemberReport {
     let mut report = if known.node_id == node.id {
+        let now = sys::clock::monotonic();
+        let deliveries = delivery_query.map(|query| node.deliveries.recent(query, now));
         MemberReport {
             status: node_status::own(node),
             leader_view: node.replica.leader_view(),
-            gateways: node.leases.gateway_health(sys::clock::monotonic()),
+            gateways: node.leases.gateway_health(now),
+            deliveries: deliveries.unwrap_or_default(),
         }
     } else {
-        let response = node.peers.status(known.node_id, &known.member);
+        let delivery = delivery_query.cloned().map(Into::into);
+        let request = GetNodeStatusRequest { delivery };
+        let response = node.peers.status(known.node_id, &known.member, request);
         match tokio::time::timeout(node.peers.status_timeout, response).await {
             Ok(Ok(GetNodeStatusResponse {
                 status: Some(status),
                 leader_view,
                 gateways,
+                deliveries,
                 ..
             })) => MemberReport {
                 status,
                 leader_view,
                 gateways,
+                deliveries: deliveries.into_iter().map(Into::into).collect(),
             },
             Ok(Ok(_) | Err(_)) | Err(_) => MemberReport {
                 status: unreachable(known),
                 leader_view: None,
                 gateways: Vec::new(),
+                deliveries: Vec::new(),
             },
         }
     };

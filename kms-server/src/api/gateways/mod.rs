@@ -3,6 +3,7 @@
 
 pub(crate) mod anchor;
 pub(crate) mod containment;
+pub(crate) mod delivery;
 pub(crate) mod local_orders;
 pub(crate) mod orders;
 pub(crate) mod revoke;

@@ -8,6 +8,7 @@ use metrics::gauge;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_util::MetricKindMask;
 use net::page_server::{with_help, with_released_names};
+use routes::delivery::DeliveryQuery;
 use ward_proto::health::{Health, Subject};
 use ward_proto::v1::GetClusterStatusResponse;
 
@@ -42,7 +43,10 @@ pub(super) fn run_upkeep() {
 
 /// The page of `node`; `cache` has what its members answered for other pages.
 pub(super) async fn page(node: &NodeContext, cache: &StatusCache) -> String {
-    let status = cache.get_or_request(cluster::status::gather(node)).await;
+    let query = DeliveryQuery::default();
+    let status = cache
+        .get_or_request(cluster::status::gather(node, Some(&query)))
+        .await;
     cluster_health(&status);
     gateway_hosts(node, &status);
     let unserved = node.replica.read(devices_without_gateway);
@@ -86,6 +90,7 @@ fn cluster_health(status: &GetClusterStatusResponse) {
     nodes(status, &health);
     backups(status, &health);
     gateways(status, &health);
+    delivery(&health);
 
     let flag_if_known = |subject| health.is_healthy(&subject).map_or(f64::NAN, flag);
     gauge!("ward_seals_healthy").set(flag_if_known(Subject::AutomaticSeals));
@@ -124,6 +129,21 @@ fn gateways(status: &GetClusterStatusResponse, health: &Health) {
         unhealthy += u64::from(!is_good);
     }
     gauge!("ward_gateways_unhealthy").set(count(unhealthy));
+}
+
+fn delivery(health: &Health) {
+    let Some(delivery) = health.delivery() else {
+        return;
+    };
+
+    for (criticality, is_life_support) in [("life-support", true), ("other", false)] {
+        let faults = delivery.faults();
+        let routes = faults.filter(|it| it.is_life_support == is_life_support);
+        gauge!("ward_routes_not_delivering", "criticality" => criticality)
+            .set(count(routes.count() as u64));
+    }
+    gauge!("ward_spare_faults").set(count(delivery.spare_faults.len() as u64));
+    gauge!("ward_delivery_unreported_gateways").set(count(delivery.unreported.len() as u64));
 }
 
 fn gateway_hosts(node: &NodeContext, status: &GetClusterStatusResponse) {

@@ -57,7 +57,8 @@ pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
         }
         .encode_to_vec(),
         "EndOutdatedFlows" | "CheckRoutes" | "ListRoutes" | "ListIdentities" | "GetRouteTable"
-        | "ReportRoutes" | "ReportSettings" | "PreviewCutOff" | "GetPortRules" => Vec::new(),
+        | "ReportRoutes" | "ReportDelivery" | "ReportSettings" | "PreviewCutOff"
+        | "GetPortRules" => Vec::new(),
         _ => return None,
     })
 }

@@ -124,7 +124,7 @@ impl Replica {
         }
         let began = sys::clock::boottime();
         let mut client = self.inner.peers.client(node, ChannelKind::Control);
-        let call = client.get_node_status(request_for(node, GetNodeStatusRequest {}));
+        let call = client.get_node_status(request_for(node, GetNodeStatusRequest::default()));
         let status = tokio::time::timeout(CLOCK_TIMEOUT, call).await.ok()?.ok()?;
         let ms = status.get_ref().wall_ms;
         let boottime = sys::clock::boottime();

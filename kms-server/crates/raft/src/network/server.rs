@@ -244,7 +244,11 @@ impl PeerService for PeerApi {
         } else {
             LeaderFitness::Unable
         };
+        let query = request.into_inner().delivery;
+        let deliveries = query.map(|query| self.handler.deliveries(query));
+
         Ok(Response::new(GetNodeStatusResponse {
+            deliveries: deliveries.unwrap_or_default(),
             status: Some(self.handler.node_status()),
             format_known: self.replica.format_known(),
             unfit_to_lead: fitness <= LeaderFitness::Unfit,

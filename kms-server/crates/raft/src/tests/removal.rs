@@ -88,7 +88,7 @@ async fn a_removed_node_that_is_still_in_raft_votes_but_forwards_no_writes() {
     assert_eq!(refused.code(), Code::PermissionDenied);
 
     // It has to find out who could lead, and its vote counts: nothing commits without it here.
-    let status = request_for(leader, GetNodeStatusRequest {});
+    let status = request_for(leader, GetNodeStatusRequest::default());
     client().get_node_status(status).await.unwrap();
     stuck.replica(stuck.leader).read_barrier().await.unwrap();
 }

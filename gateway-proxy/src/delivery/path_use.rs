@@ -1,0 +1,166 @@
+//! Turns what happens to one flow into evidence on its route and path.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use sys::clock::monotonic;
+
+use super::failure::Cause;
+use super::tracker::RouteTracker;
+use crate::tunnel::frame::Reach;
+
+/// One flow on one path, from its OPEN to its end.
+#[derive(Debug)]
+pub(crate) struct PathUse {
+    route: Arc<RouteTracker>,
+    path: usize,
+    /// What the other gateway has said last.
+    reach: Option<Reach>,
+    accepted_at: Option<Instant>,
+    /// It counts among the path's open flows.
+    is_counted: bool,
+    /// The bytes to and from the destination that were noted.
+    noted: [u64; 2],
+}
+
+impl PathUse {
+    /// Boxed: the task of each flow would otherwise have the memory for it twice.
+    pub(crate) fn new(route: &Arc<RouteTracker>, path: usize) -> Box<Self> {
+        Box::new(Self {
+            route: Arc::clone(route),
+            path,
+            reach: None,
+            accepted_at: None,
+            is_counted: false,
+            noted: [0; 2],
+        })
+    }
+
+    /// The other gateway has said what it knows of the destination.
+    pub(crate) fn set_reach(&mut self, reach: Reach) {
+        self.reach = Some(reach);
+        if self.accepted_at.is_some() && !self.route.protocol.is_udp() {
+            self.record_reach();
+        }
+    }
+
+    /// Whether it has said that it fails.
+    pub(crate) fn is_peer_failing(&self) -> bool {
+        matches!(self.reach, Some(Reach::Failed(_)))
+    }
+
+    /// The other gateway has accepted the flow. `means_connected` if it would have said otherwise.
+    pub(crate) fn accepted(&mut self, means_connected: bool) {
+        self.accepted_at = Some(monotonic());
+
+        // A session counts only with its datagrams: the gateway may have opened it by itself.
+        if !self.route.protocol.is_udp() {
+            self.reach = self
+                .reach
+                .take()
+                .or(means_connected.then_some(Reach::Reached));
+            self.record_reach();
+        }
+    }
+
+    /// Called with the totals of the flow's bytes whenever it has moved some.
+    pub(crate) fn note_bytes(&mut self, sent: u64, received: u64) {
+        if self.accepted_at.is_none() || self.noted == [sent, received] {
+            return;
+        }
+
+        let traffic = &self.route.traffic[self.path];
+        for (flag, has_grown) in [
+            (&traffic.to_destination, sent > self.noted[0]),
+            (&traffic.from_destination, received > self.noted[1]),
+        ] {
+            // Reading first leaves the flag in every processor's cache.
+            if has_grown && !flag.load(Ordering::Relaxed) {
+                flag.store(true, Ordering::Relaxed);
+            }
+        }
+        self.noted = [sent, received];
+
+        if received > 0 && !self.is_counted && !self.route.protocol.is_udp() {
+            self.set_reach(Reach::Reached);
+        }
+    }
+
+    /// A UDP session has sent datagrams within the last second.
+    pub(crate) fn datagrams_sent(&mut self) {
+        self.record_reach();
+    }
+
+    /// Whether a UDP session should end, so that the next one takes another path.
+    pub(crate) fn should_move(&self) -> bool {
+        self.route.state().evidence.has_better_path(self.path)
+    }
+
+    /// The flow has ended cleanly in both directions.
+    pub(crate) fn finished(&self) {
+        match self.noted {
+            [0, _] => {}
+            [_, 0] if self.route.protocol.awaits_answer() => self.dropped(Cause::UPSTREAM_CLOSED),
+            _ => self.route.state().evidence.finished(monotonic()),
+        }
+    }
+
+    /// The destination has reset the connection before all bytes were sent.
+    pub(crate) fn reset_by_destination(&self) {
+        let is_new = self
+            .accepted_at
+            .is_some_and(|at| at.elapsed() < NEW_FLOW_TIME);
+        if is_new && self.noted[1] == 0 {
+            self.dropped(Cause::UPSTREAM_CLOSED);
+        }
+    }
+
+    /// The flow was connected, and its message has not got through.
+    pub(crate) fn dropped(&self, cause: Cause) {
+        // What it has forwarded before must not end this failure.
+        self.route.traffic[self.path].take();
+        self.route.failed(cause, monotonic());
+    }
+
+    /// The flow has lost its tunnel.
+    pub(crate) fn broken(&self) {
+        if self.accepted_at.is_some() {
+            self.route.state().evidence.broken();
+        }
+    }
+
+    fn record_reach(&mut self) {
+        let now = monotonic();
+        let mut state = self.route.state();
+
+        match &self.reach {
+            Some(Reach::Reached) => {
+                state.evidence.reached(self.path, now);
+                if !self.route.protocol.is_udp() && !std::mem::replace(&mut self.is_counted, true) {
+                    *state.evidence.open_flows(self.path) += 1;
+                }
+            }
+            Some(Reach::Failed(reason)) => {
+                let cause = Cause::of_destination(reason);
+                state.evidence.path_failed(self.path, cause, now, now);
+                state.evidence.failed(cause, now, now);
+            }
+            Some(Reach::Unknown) | None => {
+                state.evidence.accepted(self.path, now);
+                state.unconfirmed = self.route.protocol.is_udp().then_some(now);
+            }
+        }
+    }
+}
+
+impl Drop for PathUse {
+    fn drop(&mut self) {
+        if self.is_counted {
+            *self.route.state().evidence.open_flows(self.path) -= 1;
+        }
+    }
+}
+
+/// A later reset of a connection without an answer may be that of an idle timeout.
+const NEW_FLOW_TIME: Duration = Duration::from_secs(5);

@@ -1,0 +1,154 @@
+//! Tests the verdicts that follow from flows and probes.
+
+use std::time::{Duration, Instant};
+
+use routes::delivery::DeliveryState::{Delivering, Failing, Ready, Unknown};
+
+use super::EVIDENCE_AGE_MAX;
+use super::evidence::{Destination, Evidence};
+use super::failure::Cause;
+use crate::admission::refusal::RejectReason;
+
+fn clock() -> impl Fn(u64) -> Instant {
+    let start = sys::clock::monotonic();
+    move |seconds| start + Duration::from_secs(seconds)
+}
+
+fn refused() -> Cause {
+    RejectReason::UpstreamRefused.into()
+}
+
+#[test]
+fn a_route_fails_when_no_success_follows_its_failures() {
+    let at = clock();
+    let mut route = Evidence::new(1);
+    assert_eq!(route.verdict(at(0)).state, Unknown);
+
+    route.reached(0, at(0));
+    assert_eq!(route.verdict(at(1)).state, Delivering);
+
+    route.failed(refused(), at(2), at(2));
+    assert_eq!(route.verdict(at(3)).state, Unknown);
+    route.failed(refused(), at(11), at(11));
+    assert_eq!(route.verdict(at(12)).state, Failing);
+    assert_eq!(route.verdict(at(12)).reason, "UPSTREAM_REFUSED");
+
+    route.reached(0, at(13));
+    assert_eq!(route.verdict(at(13)).state, Delivering);
+    assert_eq!(route.verdict(at(13) + EVIDENCE_AGE_MAX).state, Unknown);
+}
+
+#[test]
+fn a_probe_ends_only_the_failures_that_it_would_have_met() {
+    let at = clock();
+    let state_after_probe = |cause: Cause| {
+        let mut route = Evidence::new(1);
+        route.failed(cause, at(0), at(0));
+        route.probe_passed(0, Destination::Unknown, at(20));
+        route.verdict(at(20)).state
+    };
+
+    assert_eq!(state_after_probe(RejectReason::Denied.into()), Ready);
+    assert_eq!(
+        state_after_probe(RejectReason::CoreUnreachable.into()),
+        Ready
+    );
+    assert_eq!(state_after_probe(refused()), Failing);
+    assert_eq!(state_after_probe(RejectReason::DeviceTls.into()), Failing);
+    assert_eq!(state_after_probe(Cause::REFUSED_BY_RULES), Failing);
+}
+
+#[test]
+fn a_connection_does_not_end_a_failure_by_the_rules() {
+    let at = clock();
+    let mut route = Evidence::new(1);
+    for second in [0, 6, 12] {
+        route.reached(0, at(second));
+        route.forwarded();
+        route.expire(at(second));
+        route.failed(Cause::REFUSED_BY_RULES, at(second), at(second));
+    }
+    assert_eq!(route.verdict(at(13)).state, Failing);
+
+    route.reached(0, at(14));
+    route.forwarded();
+    route.expire(at(22));
+    assert_eq!(route.verdict(at(22)).state, Delivering);
+}
+
+#[test]
+fn a_core_that_fails_alone_is_avoided_and_named() {
+    let at = clock();
+    let mut route = Evidence::new(2);
+    route.path_failed(0, refused(), at(0), at(0));
+    route.reached(1, at(0));
+
+    assert!(route.is_avoided(0, false, at(29)) && route.has_better_path(0));
+    assert_eq!(route.verdict(at(29)).state, Delivering);
+    assert_eq!(route.lasting_failure(0, at(29)), Some(refused()));
+
+    // A connection tries it again, whatever probes repeat. Datagrams do not.
+    route.probe_passed(0, Destination::Failed(refused(), at(0)), at(29));
+    assert!(!route.is_avoided(0, false, at(30)));
+    assert!(route.is_avoided(0, true, at(30)));
+}
+
+#[test]
+fn an_outage_of_the_server_is_not_blamed_on_the_core_that_has_not_tried_since() {
+    let at = clock();
+    let mut route = Evidence::new(2);
+    route.path_failed(0, refused(), at(0), at(0));
+    route.path_failed(1, refused(), at(0), at(0));
+    assert!(!route.has_better_path(0));
+    assert_eq!(route.verdict(at(10)).state, Failing);
+
+    route.reached(0, at(20));
+    route.probe_passed(1, Destination::Failed(refused(), at(19)), at(21));
+    assert_eq!(route.lasting_failure(1, at(40)), None);
+
+    route.probe_passed(1, Destination::Failed(refused(), at(41)), at(42));
+    assert_eq!(route.lasting_failure(1, at(60)), Some(refused()));
+}
+
+#[test]
+fn a_refusal_by_a_policy_moves_no_flow() {
+    let at = clock();
+    let mut route = Evidence::new(2);
+    route.path_failed(0, Cause::of_refusal("DENIED", false), at(0), at(0));
+
+    assert!(!route.is_avoided(0, true, at(1)) && !route.has_better_path(0));
+    assert_eq!(route.verdict(at(10)).state, Failing);
+
+    route.path_failed(0, Cause::of_refusal("DENIED", true), at(11), at(11));
+    assert!(route.is_avoided(0, false, at(12)));
+}
+
+#[test]
+fn a_contained_device_has_no_failure_even_after_its_release() {
+    let at = clock();
+    let mut route = Evidence::new(1);
+    let contained = Cause::from(RejectReason::DeviceContained);
+    route.set_refusal(Some(contained), at(0));
+    route.failed(contained, at(0), at(0));
+    route.expire(at(1));
+    assert_eq!(route.verdict(at(20)).state, Unknown);
+
+    route.set_refusal(None, at(21));
+    assert_eq!(route.verdict(at(21)).state, Unknown);
+}
+
+#[test]
+fn only_critical_or_failing_paths_without_a_flow_are_probed() {
+    let at = clock();
+    let mut route = Evidence::new(2);
+    let due = |route: &Evidence, is_critical| {
+        [0, 1].map(|path| route.probe_due(path, is_critical, at(60)).is_some())
+    };
+    assert_eq!(due(&route, false), [false, false]);
+
+    *route.open_flows(0) += 1;
+    assert_eq!(due(&route, true), [false, true]);
+
+    route.path_failed(1, refused(), at(0), at(0));
+    assert_eq!(due(&route, false), [false, true]);
+}

@@ -1,0 +1,141 @@
+//! The part of GetClusterStatus that says whether the traffic of routes arrives (ADR 0111).
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use common::document::DocumentKind;
+use routes::delivery::{CORE_NOT_LISTED, ClusterDelivery, DeliveryReport, SpareFault};
+use serde::Deserialize;
+use ward_proto::health::gateway_runs;
+use ward_proto::v1::{self, GatewayStatus};
+
+use crate::api::context::NodeContext;
+use crate::api::documents;
+use crate::delivery::{Received, summarize};
+use crate::paths::unlisted_cores;
+use crate::state::{Index, Role};
+
+/// `received` has the reports that any node has.
+pub(super) fn of(
+    node: &NodeContext,
+    gateways: &[GatewayStatus],
+    received: Vec<Received>,
+) -> v1::ClusterDelivery {
+    let mut delivery = node.replica.read(|index| {
+        let (reports, unreported) = current_reports(index, gateways, received);
+        let incarnation_of = |core: &str| index.incarnation(Role::Gateway, core).current;
+
+        let mut delivery = summarize(reports, incarnation_of);
+        delivery.unreported = unreported;
+        delivery.spare_faults.extend(unlisted(index));
+        delivery
+    });
+
+    let now_ms = node.replica.agreed_ms();
+    for route in delivery.routes.iter_mut().filter(|it| it.is_fault()) {
+        route.is_absent = is_absent(node, &route.device, now_ms);
+    }
+    fitted(delivery).into()
+}
+
+/// For a caller who may not list routes.
+pub(super) fn remove_names(delivery: &mut v1::ClusterDelivery) {
+    for route in &mut delivery.routes {
+        route.device_id.clear();
+        route.service.clear();
+    }
+    for fault in &mut delivery.spare_faults {
+        fault.device_id.clear();
+        fault.service.clear();
+    }
+}
+
+/// The newest report of each gateway that runs, and the gateways without one.
+fn current_reports(
+    index: &Index,
+    gateways: &[GatewayStatus],
+    mut received: Vec<Received>,
+) -> (BTreeMap<String, DeliveryReport>, Vec<String>) {
+    received.sort_by_key(|it| Reverse(it.age));
+    let received = received.into_iter().map(|it| (it.gateway, it.report));
+    let mut newest: BTreeMap<_, _> = received.collect();
+
+    let mut reports = BTreeMap::new();
+    let mut unreported = Vec::new();
+    for gateway in gateways {
+        let id = gateway.gateway_id.clone();
+        let runs = gateway.health.as_ref().is_some_and(gateway_runs);
+        let is_evidence = runs && !index.gateway_runs(&id).is_cloned();
+
+        let Some(mut report) = newest.remove(&id).filter(|_| is_evidence) else {
+            unreported.push(id);
+            continue;
+        };
+        // So a stolen box can neither hide nor invent a fault of another group's devices.
+        report.routes.retain(|route| index.sees(&id, &route.device));
+        reports.insert(id, report);
+    }
+    (reports, unreported)
+}
+
+fn unlisted(index: &Index) -> impl Iterator<Item = SpareFault> {
+    unlisted_cores(index)
+        .into_iter()
+        .map(|(edge, core)| SpareFault {
+            gateway: edge,
+            spare: core,
+            reason: CORE_NOT_LISTED.to_owned(),
+            ..SpareFault::default()
+        })
+}
+
+/// Leaves out what does not fit into an answer, and faults last.
+fn fitted(mut delivery: ClusterDelivery) -> ClusterDelivery {
+    delivery.spare_faults.truncate(SPARE_FAULTS_MAX);
+
+    let routes = &mut delivery.routes;
+    routes.sort_by_key(|route| (!route.is_fault(), !route.is_life_support));
+    let mut bytes = 0;
+    routes.retain(|route| {
+        let paths = route.failing_paths.iter();
+        let texts = paths.flat_map(|path| [&path.core, &path.reason]);
+        let texts = texts.chain([&route.device, &route.service, &route.gateway, &route.reason]);
+
+        bytes += texts.map(|text| text.len() + FIELD_BYTES).sum::<usize>();
+        bytes <= ROUTES_BYTES_MAX
+    });
+
+    routes.sort_by(|one, other| (&one.device, &one.service).cmp(&(&other.device, &other.service)));
+    delivery
+}
+
+/// A document that cannot be read excuses nothing, nor does that of a former device with this id.
+fn is_absent(node: &NodeContext, device_id: &str, now_ms: u64) -> bool {
+    #[derive(Deserialize)]
+    struct Absences {
+        absences: Vec<Absence>,
+    }
+
+    #[derive(Deserialize)]
+    struct Absence {
+        period_ms: Range<u64>,
+    }
+
+    let enrolled_ms = node
+        .replica
+        .read(|index| index.device(device_id).map(|it| it.enrolled_ms));
+    let stored = documents::parsed::<Absences>(node, DocumentKind::Absence, device_id);
+
+    stored.is_some_and(|(written_ms, stored)| {
+        let mut absences = stored.absences.iter();
+        Some(written_ms) >= enrolled_ms && absences.any(|it| it.period_ms.contains(&now_ms))
+    })
+}
+
+const ROUTES_BYTES_MAX: usize = 2 * 1_024 * 1_024;
+
+/// What a text adds to a message besides itself, with its share of the other fields.
+const FIELD_BYTES: usize = 10;
+
+const SPARE_FAULTS_MAX: usize = 1_000;

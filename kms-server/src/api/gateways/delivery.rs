@@ -1,0 +1,26 @@
+//! ReportDelivery: a gateway reports whether the traffic of its routes arrives (ADR 0111).
+
+use ward_proto::v1::{ReportDeliveryRequest, ReportDeliveryResponse};
+
+use crate::api::error::ApiError;
+use crate::api::request::RequestContext;
+use crate::policy::Action;
+
+/// Serves ReportDelivery. It changes and releases nothing, so it needs no read barrier, and only a
+/// refusal leaves an audit record.
+pub(crate) async fn report(
+    call: &RequestContext,
+    request: ReportDeliveryRequest,
+) -> Result<ReportDeliveryResponse, ApiError> {
+    let action = Action::FollowRoutes;
+    if let Err(refused) = call.authorize_on_cluster(action) {
+        let record = call.record(action.name(), "cluster");
+        let (response, _durable) = call.finish(record, Err(refused)).await?;
+        return Ok(response);
+    }
+
+    let report = request.report.unwrap_or_default().into();
+    let now = sys::clock::monotonic();
+    call.node.deliveries.store(call.caller.id.id(), report, now);
+    Ok(ReportDeliveryResponse {})
+}

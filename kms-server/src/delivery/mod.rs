@@ -1,0 +1,10 @@
+//! Whether the traffic of routes arrives, by the reports of gateways (ADR 0111). It has no I/O and
+//! no clock. `api/cluster/delivery.rs` calls it for the status.
+
+mod received;
+mod summary;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use received::{Received, ReceivedReports};
+pub(crate) use summary::summarize;

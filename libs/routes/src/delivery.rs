@@ -1,0 +1,243 @@
+//! Whether the traffic of a route arrives (ADR 0111): what gateways report, and what nodes conclude
+//! from all reports. The messages of `ward/v1/delivery.proto` explain each field.
+
+use std::fmt;
+use std::time::Duration;
+
+use common::text::counted;
+use common::time::rounded;
+use serde::Serialize;
+
+/// Of two verdicts on one route, the greater counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DeliveryState {
+    #[default]
+    Unknown,
+    /// A probe has passed the checks of the gateways.
+    Ready,
+    /// A real flow has recently reached its destination, or is still open.
+    Delivering,
+    /// Life support has sent nothing for several of its usual pauses.
+    Quiet,
+    /// All recent attempts have failed.
+    Failing,
+}
+
+/// The verdict on a route or reverse route.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RouteDelivery {
+    pub device: String,
+    pub service: String,
+    pub state: DeliveryState,
+    pub reason: String,
+    /// For how long it has failed or been quiet; otherwise the age of the evidence.
+    pub lasts: Duration,
+    pub is_used: bool,
+    /// The gateway's host lacks the floating address of the route.
+    pub is_passive: bool,
+    pub is_life_support: bool,
+    pub quiet_for: Option<Duration>,
+    pub usual_pause: Option<Duration>,
+    pub failing_paths: Vec<FailingPath>,
+    /// Nodes fill this field and the next.
+    pub gateway: String,
+    pub is_absent: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct FailingPath {
+    pub core: String,
+    pub reason: String,
+}
+
+/// What an edge knows of a core that its routes use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CoreContact {
+    pub core: String,
+    pub is_unreachable: bool,
+    /// 0 before the first tunnel.
+    pub incarnation: u32,
+}
+
+/// What one gateway has seen.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DeliveryReport {
+    pub routes: Vec<RouteDelivery>,
+    pub cores: Vec<CoreContact>,
+    pub route_count: u32,
+}
+
+/// Which verdicts are requested besides the [notable](RouteDelivery::is_notable) ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DeliveryQuery {
+    pub all_routes: bool,
+    pub devices: Vec<String>,
+}
+
+/// A gateway that could not take over from another.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct SpareFault {
+    /// The gateway that has found it.
+    pub gateway: String,
+    pub spare: String,
+    pub reason: String,
+    /// How many routes it concerns, and the first of them.
+    pub routes: u32,
+    pub device: String,
+    pub service: String,
+}
+
+/// A node's summary of the reports of all gateways.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClusterDelivery {
+    /// Ordered by device and service.
+    pub routes: Vec<RouteDelivery>,
+    pub spare_faults: Vec<SpareFault>,
+    /// The gateways without a recent report.
+    pub unreported: Vec<String>,
+    pub has_routes: bool,
+}
+
+impl DeliveryState {
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Ready => "ready",
+            Self::Delivering => "delivering",
+            Self::Quiet => "quiet",
+            Self::Failing => "failing",
+        }
+    }
+}
+
+impl RouteDelivery {
+    /// Whether every status needs it. Only the reports of a whole group show that life support is
+    /// quiet, so each of those is.
+    #[must_use]
+    pub fn is_notable(&self) -> bool {
+        self.has_problem() || self.is_life_support
+    }
+
+    #[must_use]
+    pub fn has_problem(&self) -> bool {
+        self.state >= DeliveryState::Quiet || !self.failing_paths.is_empty()
+    }
+
+    /// Whether a device that is expected to get through does not.
+    #[must_use]
+    pub fn is_fault(&self) -> bool {
+        self.state >= DeliveryState::Quiet && self.is_used && !self.is_absent
+    }
+
+    /// The verdict as a clause that follows the route's name.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let lasts = rounded(self.lasts);
+        match self.state {
+            DeliveryState::Unknown if self.reason == CONTAINED => "is contained".to_owned(),
+            DeliveryState::Unknown => "has no recent evidence".to_owned(),
+            DeliveryState::Ready => "passes its gateways, and has no recent flow".to_owned(),
+            DeliveryState::Delivering => format!("delivered {lasts} ago"),
+            DeliveryState::Quiet => {
+                let usual = rounded(self.usual_pause.unwrap_or_default());
+                format!("has been quiet for {lasts}, and usually pauses for at most {usual}")
+            }
+            DeliveryState::Failing => format!("has failed for {lasts}: {}", self.reason),
+        }
+    }
+}
+
+/// Whether life support counts as quiet after sending nothing for so long.
+#[must_use]
+pub fn is_quiet(quiet_for: Duration, usual_pause: Duration) -> bool {
+    quiet_for >= usual_pause.saturating_mul(QUIET_PAUSES).max(QUIET_MIN)
+}
+
+impl DeliveryQuery {
+    #[must_use]
+    pub fn includes(&self, route: &RouteDelivery) -> bool {
+        self.all_routes || route.is_notable() || self.devices.contains(&route.device)
+    }
+}
+
+impl ClusterDelivery {
+    /// `None` if it was not requested, or nothing is known of it.
+    #[must_use]
+    pub fn route(&self, device: &str, service: &str) -> Option<&RouteDelivery> {
+        let found = self
+            .routes
+            .binary_search_by(|it| (&*it.device, &*it.service).cmp(&(device, service)));
+        found.ok().map(|index| &self.routes[index])
+    }
+
+    /// The routes that fail the check.
+    pub fn faults(&self) -> impl Iterator<Item = &RouteDelivery> {
+        self.routes.iter().filter(|route| route.is_fault())
+    }
+}
+
+impl SpareFault {
+    #[must_use]
+    pub fn remedy(&self) -> &'static str {
+        match self.reason.as_str() {
+            CORE_UNREACHABLE => "start that core, or open its port to the edge",
+            CORE_NOT_LISTED => {
+                "add it to the edge's `[[core]]` tables, or name the cores of the service"
+            }
+            FORMER_HOST => "put the new host's address into the edge's `[[core]]` table",
+            "UPSTREAM_REFUSED" | "UPSTREAM_UNREACHABLE" => {
+                "let that gateway reach the server, then run `ward service check`"
+            }
+            _ => "see `ward gateway status` on its host",
+        }
+    }
+}
+
+impl fmt::Display for SpareFault {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let gateway = &self.gateway;
+        let spare = &self.spare;
+        let reason = &self.reason;
+
+        match reason.as_str() {
+            FORMER_HOST => write!(out, "{gateway} uses a former host of {spare}"),
+            CORE_UNREACHABLE if self.routes == 0 => write!(out, "{gateway} does not reach {spare}"),
+            CORE_NOT_LISTED => write!(out, "{gateway} does not list {spare}, so it has no spare"),
+            _ => {
+                let routes = counted(self.routes.into(), "route");
+                write!(out, "{spare} is no spare for {routes}")?;
+                if gateway != spare {
+                    write!(out, " of {gateway}")?;
+                }
+                if !self.device.is_empty() {
+                    write!(out, ", such as {} to {}", self.device, self.service)?;
+                }
+                write!(out, ": {reason}")
+            }
+        }
+    }
+}
+
+/// The reason of a route that an order stops. That is no fault.
+pub const CONTAINED: &str = "DEVICE_CONTAINED";
+
+pub const CORE_UNREACHABLE: &str = "CORE_UNREACHABLE";
+
+/// An edge uses one core for a route that another core serves too.
+pub const CORE_NOT_LISTED: &str = "CORE_NOT_LISTED";
+
+/// An edge reaches a host whose gateway has joined again elsewhere.
+pub const FORMER_HOST: &str = "FORMER_HOST";
+
+/// A gateway reports at least so often, and at once after a change.
+pub const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// An older report is no evidence.
+pub const REPORT_AGE_MAX: Duration = Duration::from_secs(25);
+
+const QUIET_PAUSES: u32 = 3;
+
+/// Longer than a device needs to connect again after a gateway has failed.
+const QUIET_MIN: Duration = Duration::from_secs(15);
