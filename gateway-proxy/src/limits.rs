@@ -366,12 +366,9 @@ const _: () = assert!(OFFER_FAILOVER_TIMEOUT.as_millis() < NO_LINK_ANSWER_DELAY.
 pub const NO_LINK_SESSION_TIME: Duration = Duration::from_secs(15);
 
 /// The longest time between an edge's offers to a core that does not accept them or is unreachable;
-/// it doubles up to there, from [`OFFER_RETRY_INTERVAL`].
-pub const OFFER_RETRY_MAX: Duration = Duration::from_secs(60);
-
-/// The same for a core without the listener. It may get it at any time, and the route then counts
-/// as in force, so a server must not wait longer than [`OFFER_TIMEOUT`] for the next offer.
-pub const OFFER_RETRY_NO_LISTENER_MAX: Duration = Duration::from_secs(8);
+/// it doubles up to there, from [`OFFER_RETRY_INTERVAL`]. The core may be back at any time, and a
+/// server then waits only [`OFFER_TIMEOUT`] for the next offer.
+pub const OFFER_RETRY_MAX: Duration = Duration::from_secs(8);
 
 /// How long an edge waits before it offers again what has failed.
 pub const OFFER_RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -594,7 +591,7 @@ const _: () = assert!(CORE_TIMEOUT.as_secs() < OPEN_TIMEOUT.as_secs());
 const _: () = assert!(UNANSWERED_TIME_MIN.as_secs() < CORE_TIMEOUT.as_secs());
 const _: () = assert!(DEVICE_CONNECT_TIMEOUT.as_secs() < OFFER_ANSWER_TIMEOUT.as_secs());
 const _: () = assert!(OFFER_ANSWER_TIMEOUT.as_secs() < OFFER_TIMEOUT.as_secs());
-const _: () = assert!(OFFER_RETRY_NO_LISTENER_MAX.as_secs() < OFFER_TIMEOUT.as_secs());
+const _: () = assert!(OFFER_RETRY_MAX.as_secs() < OFFER_TIMEOUT.as_secs());
 const _: () = assert!(PING_INTERVAL.as_secs() >= POOL_SWEEP_INTERVAL.as_secs());
 const _: () = assert!(DIALS_PER_DEVICE_MAX < HANDSHAKES_PER_ADDRESS_MAX);
 const _: () = assert!(HANDSHAKES_PER_ADDRESS_MAX < HANDSHAKES_MAX);

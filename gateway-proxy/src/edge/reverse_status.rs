@@ -10,7 +10,7 @@ use common::backoff::Backoff;
 use super::dial::DialError;
 use crate::admission::refusal::RejectReason;
 use crate::config::ReverseRoute;
-use crate::limits::{OFFER_RETRY_INTERVAL, OFFER_RETRY_MAX, OFFER_RETRY_NO_LISTENER_MAX};
+use crate::limits::{OFFER_RETRY_INTERVAL, OFFER_RETRY_MAX};
 use crate::tunnel::TunnelError;
 
 #[derive(Debug, Default)]
@@ -108,10 +108,7 @@ impl State {
         match self.again {
             Some(again) if now < again => (is_news, again.duration_since(now)),
             Some(_) | None => {
-                let mut pause = self.backoff.next_pause();
-                if problem == ReverseRouteProblem::NoListener {
-                    pause = pause.min(OFFER_RETRY_NO_LISTENER_MAX);
-                }
+                let pause = self.backoff.next_pause();
                 self.again = Some(now + pause);
                 (is_news, pause)
             }
