@@ -10,6 +10,7 @@ use kms_client::model::ContainLevel;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{Domain, Socket, Type};
 
+use crate::hold::declare_uncritical;
 use crate::pair::{Pair, Setup, TIMEOUT, accept, pass, reset, until};
 
 pub(crate) fn order(device_table: &DeviceTable, epoch: u64, level: ContainLevel) {
@@ -276,6 +277,7 @@ fn what_a_device_sent_before_it_reset_arrives_though_the_core_was_still_connecti
         ..Setup::default()
     }
     .start();
+    declare_uncritical(&pair);
     let mut device = pair.device();
     device.write_all(LAST_BYTES).unwrap();
     let device_table = &pair.core_devices;

@@ -2,18 +2,20 @@
 //! answer.
 
 use std::io::{ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 
 use gateway_proxy::admin::{Request, Status};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
 use gateway_proxy::limits::CORE_RETURN_TIME;
+use kms_client::model::ContainLevel;
+use rustix::process::Signal;
 use testkit::wait::until_at_most;
 
 use crate::pair::{TIMEOUT, accept, nobody, pass, until};
 use crate::relay::Relay;
 use crate::reload::Knocking;
-use crate::site::{Gateway, Site, get, start};
+use crate::site::{Gateway, HOUR, Site, get, start};
 
 /// The edge prefers `core` to `core-2`.
 struct Two {
@@ -70,6 +72,17 @@ impl Two {
         let flows: Vec<FlowState> = self.site.order("edge", &Request::Flows);
         let flow = flows.into_iter().find(|flow| flow.source == Some(source));
         (device, server, flow.unwrap().core.unwrap())
+    }
+
+    /// Sends a message and closes at once. Returns what the server's next connection brings.
+    fn send_and_close(&self, message: &[u8]) -> Vec<u8> {
+        let mut device = TcpStream::connect(self.site.route).unwrap();
+        device.write_all(message).unwrap();
+        drop(device);
+
+        let mut arrived = Vec::new();
+        accept(&self.site.server).read_to_end(&mut arrived).unwrap();
+        arrived
     }
 
     fn core(&self, id: &str) -> CoreState {
@@ -195,48 +208,123 @@ fn a_core_that_accepts_and_never_answers_is_waited_for_once() {
     assert_eq!(two.connect().2, "core-2");
 }
 
-/// One core has lost its way to the server.
-// Mutation: what the device has sent is lost with each refusal.
+// Mutation: the first message is sent before the core has answered.
 #[test]
 #[ignore = "ci: real processes"]
-fn a_flow_that_one_core_cannot_carry_goes_to_the_next() {
-    let two = Two::new();
-    let upstream = two.site.server.local_addr().unwrap().to_string();
-    two.site.edit("core", &upstream, &nobody().to_string());
-    let _core = two.start("core");
-    let _second = two.start("core-2");
-    let _edge = two.start_edge();
-    // It waits for the server to speak first.
-    let (mut device, mut server) = two.site.connect();
-    pass(&mut server, &mut device, b"hello");
-    // Now that it is known, nothing that is sent at once is lost either.
-    for _ in 0..20 {
-        assert_eq!(two.connect().2, "core-2");
+fn the_first_message_passes_a_core_that_fails_for_a_reason_of_its_own() {
+    let faults: [fn(&Site); 4] = [
+        |site| {
+            let upstream = site.server.local_addr().unwrap().to_string();
+            site.edit("core", &upstream, &nobody().to_string());
+        },
+        |site| site.edit("core", "\"lab\"", "\"other\""),
+        |site| site.edit("core", "\"mon-1\"", "\"mon-2\""),
+        |site| site.distrust("core"),
+    ];
+
+    for (number, fault) in faults.into_iter().enumerate() {
+        let two = Two::new();
+        fault(&two.site);
+        let _gateways = [two.start("core"), two.start("core-2"), two.start_edge()];
+
+        assert_eq!(two.send_and_close(b"first"), b"first", "fault {number}");
+        assert_eq!(two.connect().2, "core-2", "fault {number}");
     }
-    assert!(!two.is_away("core"));
 }
 
-// Mutation: a core that ends a fresh tunnel without an answer is as good as any.
+// Mutation: a core whose host has received the OPEN is waited for.
 #[test]
 #[ignore = "ci: real processes"]
-fn a_core_that_does_not_take_the_device_s_certificate_costs_one_connection() {
+fn a_message_passes_a_frozen_core_and_arrives_once() {
     let two = Two::new();
-    two.site.distrust("core");
-    let _core = two.start("core");
-    let _second = two.start("core-2");
-    let _edge = two.start_edge();
-    let speaks_at_once = || {
-        let mut device = TcpStream::connect(two.site.route).unwrap();
-        device.set_read_timeout(Some(TIMEOUT)).unwrap();
-        device.write_all(b"it is on its way already").unwrap();
-        device
-    };
-    is_reset(&mut speaks_at_once());
+    let [core, _second, _edge] = [two.start("core"), two.start("core-2"), two.start_edge()];
+    assert_eq!(two.send_and_close(b"before"), b"before");
+
+    core.signal(Signal::STOP);
+    assert_eq!(two.send_and_close(b"meanwhile"), b"meanwhile");
+    core.signal(Signal::CONT);
+
+    // The first core may still make an empty connection for the flow that has left it.
+    TcpStream::connect(two.site.route)
+        .unwrap()
+        .write_all(b"after")
+        .unwrap();
+    let next = std::iter::repeat_with(|| {
+        let mut arrived = Vec::new();
+        drop(accept(&two.site.server).read_to_end(&mut arrived));
+        arrived
+    });
+    assert_eq!(next.take(4).find(|it| !it.is_empty()).unwrap(), b"after");
+}
+
+// Mutation: every refusal leads to the next core, which may not have the order yet.
+#[test]
+#[ignore = "ci: real processes"]
+fn a_flow_that_an_order_forbids_at_one_core_is_not_offered_to_the_next() {
+    let two = Two::new();
+    let now = Some(sys::clock::boottime());
+    two.site
+        .save_state("core", now, ContainLevel::Isolate, HOUR);
+    let _gateways = [two.start("core"), two.start("core-2"), two.start_edge()];
+
     for _ in 0..3 {
-        let mut device = speaks_at_once();
-        let mut server = accept(&two.site.server);
-        pass(&mut server, &mut device, b"an answer");
+        two.site.refused();
     }
+}
+
+// Mutation: a session stays with its core for as long as the tunnel works.
+#[test]
+#[ignore = "ci: real processes"]
+fn datagrams_leave_a_core_when_icmp_reports_their_loss() {
+    let two = Two::new();
+    let server = UdpSocket::bind(two.site.server.local_addr().unwrap()).unwrap();
+    server.set_nonblocking(true).unwrap();
+    for gateway in ["edge", "core", "core-2"] {
+        two.site.edit(gateway, "\"tcp\"", "\"udp\"");
+    }
+    two.site
+        .edit("edge", "service =", "from = [\"127.0.0.1\"]\nservice =");
+    let upstream = server.local_addr().unwrap().to_string();
+    two.site.edit("core", &upstream, &nobody().to_string());
+    let _gateways = [two.start("core"), two.start("core-2"), two.start_edge()];
+
+    let device = UdpSocket::bind("127.0.0.1:0").unwrap();
+    until("a datagram arrives", || {
+        device.send_to(b"alarm", two.site.route).unwrap();
+        server.recv(&mut [0; 16]).ok()
+    });
+}
+
+// Mutations: quiet routes are not probed; a probe connects to the server.
+#[test]
+#[ignore = "ci: real processes"]
+fn probes_find_a_core_without_the_service_and_reach_no_server() {
+    let two = Two::new();
+    two.site.edit("core", "\"lab\"", "\"other\"");
+    let _gateways = [two.start("core"), two.start("core-2"), two.start_edge()];
+
+    // One is the edge's check of the core, and a path is probed again only after its last answer.
+    let metrics = || get(two.site.core_ops, "/metrics").unwrap();
+    until("the core was probed twice", || {
+        let page = metrics();
+        let opened = page
+            .lines()
+            .find_map(|it| it.strip_prefix("ward_tunnels_opened_total "));
+        opened?.parse::<u32>().ok().filter(|count| *count >= 3)
+    });
+
+    two.site.server.set_nonblocking(true).unwrap();
+    assert_eq!(
+        two.site.server.accept().unwrap_err().kind(),
+        ErrorKind::WouldBlock
+    );
+    two.site.server.set_nonblocking(false).unwrap();
+
+    assert_eq!(two.connect().2, "core-2");
+    assert!(
+        !metrics().contains("SERVICE_UNKNOWN\"} 1"),
+        "no flow was offered to it"
+    );
 }
 
 // Mutation: an answer of another core is checked for only after an attempt that began before has

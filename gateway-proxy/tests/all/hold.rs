@@ -6,7 +6,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
 use archive::tap::{FlowInfo, FlowTaps, NullTap, Tap, TapFactory};
+use common::criticality::Criticality;
 use common::ids::FlowId;
+use gateway_proxy::admission::ContainmentState;
 use kms_client::model::ContainLevel;
 
 use crate::authority::Authority;
@@ -34,9 +36,17 @@ fn arrived(server: &TcpListener) -> Vec<Vec<u8>> {
         accept(server).read_to_end(&mut message).unwrap();
         message
     };
-    let mut messages: Vec<_> = (0..MESSAGES).map(read).collect();
-    messages.sort();
-    messages
+    (0..MESSAGES).map(read).collect()
+}
+
+/// The first bytes of such a device follow the OPEN at once, so the core holds them.
+pub(crate) fn declare_uncritical(pair: &Pair) {
+    let device = "mon-1".parse().unwrap();
+    let containment = ContainmentState {
+        criticality: Criticality::Other,
+        ..pair.edge_devices.containment(&device).unwrap()
+    };
+    pair.edge_devices.apply(&device, containment);
 }
 
 pub(crate) fn listen(at: SocketAddr) -> TcpListener {
@@ -46,7 +56,7 @@ pub(crate) fn listen(at: SocketAddr) -> TcpListener {
 // Mutation: the core rejects what it has accepted from a device that has left.
 #[test]
 fn data_of_a_departed_device_waits_for_its_server() {
-    for replay_kib in [0, 1024] {
+    for (replay_kib, is_critical) in [(0, false), (1024, false), (1024, true)] {
         let upstream = nobody();
         let pair = Setup {
             upstream: Some(upstream),
@@ -56,16 +66,63 @@ fn data_of_a_departed_device_waits_for_its_server() {
         }
         .without_timeouts()
         .start();
+        if !is_critical {
+            declare_uncritical(&pair);
+        }
         write_and_leave(&pair);
         // A device that is still connected is rejected at once, as by the server's own port.
         let mut device = pair.device();
         device.write_all(b"and waits").unwrap();
         let refused = device.read(&mut [0]).unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
-        let server = listen(upstream);
+        let mut messages = arrived(&listen(upstream));
+        messages.sort();
+        assert_eq!(messages, (0..MESSAGES).map(message).collect::<Vec<_>>());
+    }
+}
+
+// Mutations: each message is tried at its own times; a new connection overtakes those that wait.
+#[test]
+fn held_messages_arrive_in_their_order_and_before_a_new_one() {
+    let upstream = nobody();
+    let pair = Setup {
+        upstream: Some(upstream),
+        protocol: "hl7",
+        ..Setup::default()
+    }
+    .start();
+    for number in 0..MESSAGES - 1 {
+        pair.device().write_all(&message(number)).unwrap();
+        outlast_refusal();
+    }
+
+    let server = listen(upstream);
+    pair.device().write_all(&message(MESSAGES - 1)).unwrap();
+    assert_eq!(
+        arrived(&server),
+        (0..MESSAGES).map(message).collect::<Vec<_>>()
+    );
+}
+
+// Mutation: the next message waits until the server has closed the connection before it.
+#[test]
+fn a_server_that_leaves_connections_open_gets_all_held_messages() {
+    let upstream = nobody();
+    let pair = Setup {
+        upstream: Some(upstream),
+        protocol: "hl7",
+        ..Setup::default()
+    }
+    .start();
+    write_and_leave(&pair);
+    outlast_refusal();
+
+    let server = listen(upstream);
+    let connections: Vec<_> = (0..MESSAGES).map(|_| accept(&server)).collect();
+    for mut connection in &connections {
         assert_eq!(
-            arrived(&server),
-            (0..MESSAGES).map(message).collect::<Vec<_>>()
+            connection.read_to_end(&mut Vec::new()).unwrap(),
+            message(0).len()
         );
     }
 }
@@ -84,10 +141,9 @@ fn data_of_a_departed_device_waits_for_a_core() {
     let refused = device.read(&mut [0]).unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::ConnectionReset);
     relay.listen_again();
-    assert_eq!(
-        arrived(&pair.server),
-        (0..MESSAGES).map(message).collect::<Vec<_>>()
-    );
+    let mut messages = arrived(&pair.server);
+    messages.sort();
+    assert_eq!(messages, (0..MESSAGES).map(message).collect::<Vec<_>>());
 }
 
 /// How many bytes were accepted and never delivered, and whose incarnations the archive records.
@@ -140,6 +196,7 @@ fn data_that_is_dropped_in_the_end_is_a_gap_in_the_archive() {
         ..Setup::default()
     }
     .start();
+    declare_uncritical(&pair);
     let mut device: TcpStream = pair.device();
     device.write_all(&message(1)).unwrap();
     drop(device);

@@ -63,6 +63,13 @@ fn every_control() -> Vec<(FlowNumber, ControlFrame)> {
         ControlFrame::Ack { offset: 1 },
         ControlFrame::Delivered { offset: 3 },
         ControlFrame::Urgent { offset: 4 },
+        ControlFrame::Outcome(Outcome::default()),
+        ControlFrame::Outcome(Outcome::of(Reach::Reached)),
+        ControlFrame::Outcome(Outcome {
+            reach: Reach::Failed("UPSTREAM_REFUSED".into()),
+            age_ms: 5,
+            pause_ms: 6,
+        }),
         ControlFrame::Resume(Resume {
             flow: FlowId::from_bytes([9; 16]),
             key: ResumeKey::from_bytes([6; 16]),
@@ -136,8 +143,8 @@ fn headers_are_checked_before_their_bodies() {
         FrameError::UnknownType(0)
     );
     assert_eq!(
-        refusal(&[13, 0, 0, 0, 0, 0, 0, 1]),
-        FrameError::UnknownType(13)
+        refusal(&[15, 0, 0, 0, 0, 0, 0, 1]),
+        FrameError::UnknownType(15)
     );
     assert_eq!(
         refusal(&[kind::FIN, 1, 0, 8, 0, 0, 0, 1]),
