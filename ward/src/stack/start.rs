@@ -25,54 +25,79 @@ use crate::output::print_note;
 pub(crate) async fn start(stack: &mut Stack) -> Result<(), Failure> {
     let plan = stack.plan().clone();
     let status = stack.status().clone();
-    let nodes = plan.cluster().nodes.len();
     create_cluster::create(&plan).await?;
-    let nodes_found = start_members(stack)?;
+
+    let with_state = gateways_with_state(&plan);
+    let nodes_found = start_members(stack, &with_state).await?;
+
+    // The supervisors continue to restart the nodes, and devices are served meanwhile.
+    let needed_nodes = with_state.is_empty().then(|| plan.cluster().nodes.len());
 
     let last = LastFailure::default();
     let come_up = async {
-        Box::pin(serve_while_kms_is_late(stack, &nodes_found.members)).await;
+        if !with_state.is_empty() {
+            let members = &nodes_found.members;
+            Box::pin(serve_while_kms_is_late(stack, members, &with_state)).await;
+        }
         timeout(START_TIMEOUT, come_up(stack, nodes_found, &last)).await
     };
     tokio::select! {
-        why = status.fatal_error(nodes) => Err(why),
+        why = status.fatal_error(needed_nodes) => Err(why),
         come_up = come_up => come_up.unwrap_or_else(|_| Err(start_timeout(&last, &status))),
     }
 }
 
-/// Gateways that have run before do not wait long for the KMS, which may be sealed. They then serve
-/// until it answers, however long that takes.
-async fn serve_while_kms_is_late(stack: &mut Stack, members: &[ProcessName]) {
-    let plan = stack.plan().clone();
-    let status = stack.status().clone();
+/// The gateways that have run before, and so can serve without the KMS.
+fn gateways_with_state(plan: &Plan) -> Vec<ProcessName> {
     let layout = plan.layout();
-    let gateways = [ProcessName::Core, ProcessName::Edge];
-
     let has_run = |&name: &ProcessName| {
         IdentityDir::new(layout.identity(name)).has_certificate()
             && SavedStateFile::new(&layout.home(name)).load().had_lease
     };
-    if !gateways.iter().all(has_run) {
-        return;
-    }
+
+    let gateways = [ProcessName::Core, ProcessName::Edge];
+    gateways.into_iter().filter(has_run).collect()
+}
+
+/// These gateways do not wait long for the KMS, which may be sealed or broken. They then serve
+/// until it answers, however long that takes.
+async fn serve_while_kms_is_late(
+    stack: &mut Stack,
+    members: &[ProcessName],
+    gateways: &[ProcessName],
+) {
+    let plan = stack.plan().clone();
+    let status = stack.status().clone();
 
     let mut answers = pin!(async {
         status.any_ready(members).await;
         // A refusal is an answer too. The steps that follow report it.
         drop(retry(&LastFailure::default(), || probe_as_edge(&plan, &status)).await);
     });
-    if timeout(LATE_CLUSTER, &mut answers).await.is_ok() {
-        return;
-    }
 
-    print_note(
-        "The KMS does not serve yet, so the gateways start on their last known state. `ward \
-         cluster status` says what it waits for.",
-    );
-    for name in gateways {
-        stack.start(name);
+    tokio::select! {
+        () = &mut answers => return,
+        why = status.lost_majority(plan.cluster().nodes.len()) => {
+            serve_without_nodes(stack, gateways, &why);
+        }
+        () = sleep(LATE_CLUSTER) => {
+            print_note(
+                "The KMS does not serve yet, so the gateways start on their last known state. \
+                 `ward cluster status` says what it waits for.",
+            );
+            gateways.iter().for_each(|&name| stack.start(name));
+        }
     }
     answers.await;
+}
+
+fn serve_without_nodes(stack: &mut Stack, gateways: &[ProcessName], why: &Failure) {
+    print_note(why);
+    print_note(
+        "The nodes cannot start, so the gateways start on their last known state. The nodes are \
+         tried again until that is repaired.",
+    );
+    gateways.iter().for_each(|&name| stack.start(name));
 }
 
 /// Makes a request that a sealed cluster does not answer.
@@ -131,13 +156,41 @@ struct FoundNodes {
     newcomers: Vec<u64>,
 }
 
-fn start_members(stack: &mut Stack) -> Result<FoundNodes, Failure> {
+/// Starts the nodes that are members. Until there is one, the gateways `with_state` serve alone.
+async fn start_members(
+    stack: &mut Stack,
+    with_state: &[ProcessName],
+) -> Result<FoundNodes, Failure> {
     let plan = stack.plan().clone();
-    let status = stack.status().clone();
+
+    if !has_member(&plan)? && !with_state.is_empty() {
+        serve_without_nodes(stack, with_state, &no_member(&plan));
+        while !has_member(&plan)? {
+            sleep(MEMBER_CHECK_INTERVAL).await;
+        }
+    }
+
+    let found = find_nodes(&plan, stack.status())?;
+    for &name in &found.members {
+        stack.start(name);
+    }
+    Ok(found)
+}
+
+fn has_member(plan: &Plan) -> Result<bool, Failure> {
+    for (number, _) in (1..).zip(plan.cluster().node_names()) {
+        if join::membership_state(plan, number)? == MembershipState::Member {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn find_nodes(plan: &Plan, status: &StartupStatus) -> Result<FoundNodes, Failure> {
     let mut members = Vec::new();
     let mut newcomers = Vec::new();
     for (number, name) in (1..).zip(plan.cluster().node_names()) {
-        match join::membership_state(&plan, number)? {
+        match join::membership_state(plan, number)? {
             MembershipState::Member => members.push(name),
             MembershipState::Newcomer => newcomers.push(number),
             MembershipState::Removed => {
@@ -152,10 +205,7 @@ fn start_members(stack: &mut Stack) -> Result<FoundNodes, Failure> {
     }
 
     if members.is_empty() {
-        return Err(no_member(&plan));
-    }
-    for &name in &members {
-        stack.start(name);
+        return Err(no_member(plan));
     }
     Ok(FoundNodes { members, newcomers })
 }
@@ -290,4 +340,5 @@ fn no_member(plan: &Plan) -> Failure {
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const LATE_CLUSTER: Duration = Duration::from_secs(15);
 const LATE_NODE: Duration = Duration::from_secs(10);
+const MEMBER_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const INTERVAL: Duration = Duration::from_millis(50);

@@ -25,7 +25,9 @@ pub(crate) enum Phase {
 
 /// The phases of all processes. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct StartupStatus(Arc<watch::Sender<BTreeMap<ProcessName, Phase>>>);
+pub(crate) struct StartupStatus(Arc<watch::Sender<Phases>>);
+
+type Phases = BTreeMap<ProcessName, Phase>;
 
 impl StartupStatus {
     /// Records a phase. A process that has been ready once never becomes fatal: it is restarted
@@ -67,12 +69,23 @@ impl StartupStatus {
         drop(self.0.subscribe().wait_for(any).await);
     }
 
-    /// Waits until the stack of `nodes` cannot come up any more, and answers why: a gateway or a
-    /// majority of the nodes cannot start, or the data is of a newer version.
-    pub(crate) async fn fatal_error(&self, nodes: usize) -> Failure {
+    /// Waits until the stack cannot come up any more, and answers why: a gateway or a majority of
+    /// the `needed_nodes` cannot start, or the data is of a newer version.
+    pub(crate) async fn fatal_error(&self, needed_nodes: Option<usize>) -> Failure {
+        self.first_failure(|phases| fatal_failure(phases, needed_nodes))
+            .await
+    }
+
+    /// Waits until a majority of so many nodes cannot start, and answers why.
+    pub(crate) async fn lost_majority(&self, nodes: usize) -> Failure {
+        self.first_failure(|phases| majority_failure(phases, nodes))
+            .await
+    }
+
+    async fn first_failure(&self, find: impl Fn(&Phases) -> Option<Failure>) -> Failure {
         let mut phases = self.0.subscribe();
         loop {
-            if let Some(why) = fatal_failure(&phases.borrow_and_update(), nodes) {
+            if let Some(why) = find(&phases.borrow_and_update()) {
                 return why;
             }
             if phases.changed().await.is_err() {
@@ -98,20 +111,29 @@ impl StartupStatus {
     }
 }
 
-fn fatal_failure(phases: &BTreeMap<ProcessName, Phase>, nodes: usize) -> Option<Failure> {
-    let mut node_failures = Vec::new();
-    for (&name, phase) in phases {
-        let Phase::Fatal(why) = phase else {
-            continue;
-        };
-        let why = why.clone().of(name);
-        match name {
-            ProcessName::Edge | ProcessName::Core => return Some(why),
-            ProcessName::Node(_) if *why.reason() == Reason::VERSION_NEWER => return Some(why),
-            ProcessName::Node(_) => node_failures.push(why),
-            ProcessName::Collector => {}
-        }
-    }
+fn fatal_failure(phases: &Phases, needed_nodes: Option<usize>) -> Option<Failure> {
+    let ends_start = |(name, why): &(ProcessName, Failure)| match name {
+        ProcessName::Edge | ProcessName::Core => true,
+        ProcessName::Node(_) => *why.reason() == Reason::VERSION_NEWER,
+        ProcessName::Collector => false,
+    };
+
+    let first = failures(phases).find(ends_start).map(|(_, why)| why);
+    first.or_else(|| majority_failure(phases, needed_nodes?))
+}
+
+/// The processes that another start is not going to help, each with the reason.
+fn failures(phases: &Phases) -> impl Iterator<Item = (ProcessName, Failure)> {
+    phases.iter().filter_map(|(&name, phase)| match phase {
+        Phase::Fatal(why) => Some((name, why.clone().of(name))),
+        Phase::Starting | Phase::Failing(_) | Phase::Ready | Phase::Removed => None,
+    })
+}
+
+fn majority_failure(phases: &Phases, nodes: usize) -> Option<Failure> {
+    let of_nodes = failures(phases).filter(|(name, _)| matches!(name, ProcessName::Node(_)));
+    let node_failures: Vec<_> = of_nodes.map(|(_, why)| why).collect();
+
     let removed = phases.values().filter(|it| matches!(it, Phase::Removed));
     let nodes = nodes - removed.count().min(nodes);
     let majority = nodes / 2 + 1;
@@ -129,7 +151,8 @@ mod tests {
         let phases = fatal
             .iter()
             .map(|(name, reason)| (*name, Phase::Fatal(Failure::new(reason.clone(), "why"))));
-        let message = fatal_failure(&phases.collect(), nodes).map(|failure| failure.to_string());
+        let message =
+            fatal_failure(&phases.collect(), Some(nodes)).map(|failure| failure.to_string());
         assert_eq!(message.as_deref(), expected);
     }
 
@@ -163,8 +186,8 @@ mod tests {
             let broken = broken.iter().map(|id| (ProcessName::Node(*id), why()));
             removed.into_iter().chain(broken).collect()
         };
-        assert!(fatal_failure(&phases(&[]), 3).is_none());
-        assert!(fatal_failure(&phases(&[1]), 3).is_some());
+        assert!(fatal_failure(&phases(&[]), Some(3)).is_none());
+        assert!(fatal_failure(&phases(&[1]), Some(3)).is_some());
     }
 
     #[tokio::test]

@@ -169,10 +169,65 @@ fn a_cluster_without_any_node_directory_is_reported_in_one_line() {
     let mut stack = Stack::up(&["--nodes", "1"]);
     stack.stop();
     std::fs::remove_dir_all(stack.dir().join("node-1")).unwrap();
+    for gateway in ["core", "edge"] {
+        std::fs::remove_dir_all(stack.dir().join(gateway)).unwrap();
+    }
+
     let (status, talk) = stack.refused();
     assert_eq!(status.code(), Some(1));
     assert_eq!(reason_of(&talk), "NO_CLUSTER");
     assert!(talk.contains("put back a copy"), "{talk}");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn gateways_serve_on_their_saved_state_until_the_nodes_can_start() {
+    let server = Server::echo();
+    let device = free_address();
+    let route = format!("mon-1:tcp@{device}={}", server.address);
+    let mut stack = Stack::up(&["--nodes", "1", "--route", &route, "--collector", "off"]);
+    for gateway in ["core", "edge"] {
+        let file = stack.dir().join(gateway).join("containment.toml");
+        wait_for("the saved state", || {
+            let saved = std::fs::read_to_string(&file).ok()?;
+            saved.contains("mon-1").then_some(())
+        });
+    }
+
+    let folder = stack.dir().join("node-1");
+
+    stack.stop();
+    let damaged = folder.join("tls/cert.pem");
+    let certificate = std::fs::read(&damaged).unwrap();
+    std::fs::write(&damaged, "damaged").unwrap();
+    assert_served_until_repaired(&mut stack, device, "node-1: ", || {
+        std::fs::write(&damaged, certificate).unwrap();
+    });
+
+    stack.stop();
+    let elsewhere = stack.dir().with_file_name("node-1");
+    std::fs::rename(&folder, &elsewhere).unwrap();
+    assert_served_until_repaired(&mut stack, device, "put back a copy", || {
+        std::fs::rename(&elsewhere, &folder).unwrap();
+    });
+}
+
+fn assert_served_until_repaired(
+    stack: &mut Stack,
+    device: std::net::SocketAddr,
+    cause: &str,
+    repair: impl FnOnce(),
+) {
+    stack.start_until("The nodes cannot start");
+    ping(stack, device);
+    assert!(stack.messages().contains(cause), "{}", stack.messages());
+    assert!(!stack.is_ready());
+    let gateways = pids(stack, &["core", "edge"]);
+
+    repair();
+    wait_for("the whole stack", || stack.is_ready().then_some(()));
+    stack.json(&["key", "list"]);
+    assert_eq!(pids(stack, &["core", "edge"]), gateways);
 }
 
 #[test]
