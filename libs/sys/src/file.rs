@@ -146,6 +146,10 @@ impl Lock {
         Ok(Self { file })
     }
 
+    pub(crate) fn file(&self) -> &File {
+        &self.file
+    }
+
     /// Whether the lock at `path` is held. The check prevents nobody from taking it, and creates or
     /// changes nothing.
     #[must_use]

@@ -1,17 +1,17 @@
 //! Ward's use of the operating system: wiping allocator, process hardening, clocks, owned tasks,
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
-//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`], [`ethernet`],
-//! `isolation`, [`page_cache`], [`scheduling`], [`tcp`] and [`udp`] alone. Every other crate
-//! takes the time, its tasks and its files from here, so that a wrong clock can be tested and every
-//! task has a name.
+//! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`],
+//! [`descriptor_table`], [`ethernet`], `isolation`, [`page_cache`], [`scheduling`], [`tcp`] and
+//! [`udp`] alone. Every other crate takes the time, its tasks and its files from here, so that a
+//! wrong clock can be tested and every task has a name.
 //!
 //! # Where to change what
 //!
 //! * Files that survive a power cut: `file.rs`
 //! * Syncs, and what follows a failed one: `durable.rs`
 //! * Free space, and the reserve for a full disk: `disk/`
-//! * Calls on a disk or share that may hang: `store_thread.rs`
+//! * Calls on a disk or share that may hang: `store_thread.rs`, `descriptor_table.rs`
 //! * Files that others must not read: `private_file.rs`
 //! * The owner of what root creates: `owner.rs`
 //! * Escaping for terminals: `terminal.rs`
@@ -20,6 +20,7 @@ pub mod alloc;
 pub mod clock;
 pub mod connect;
 pub mod crash;
+pub mod descriptor_table;
 pub mod disk;
 pub mod durable;
 pub mod ethernet;

@@ -7,6 +7,7 @@
 //! however often the caller tries, and no call overtakes a late one.
 
 use std::io;
+use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Sender, channel, sync_channel};
@@ -21,13 +22,15 @@ pub struct StoreThread(Option<Arc<Shared>>);
 #[derive(Debug)]
 struct Shared {
     timeout: Duration,
+    has_own_table: bool,
     late_calls: Arc<AtomicUsize>,
     queue: Mutex<Option<Sender<Call>>>,
 }
 
 type Call = Box<dyn FnOnce() + Send>;
 
-/// A value with open files. It is used and dropped on its store's thread: closing may block too.
+/// A value with open files. It is made, used and dropped on its store's thread: closing may block
+/// too, and its descriptors may be valid only there.
 #[derive(Debug)]
 pub struct OnStore<T: Send + 'static> {
     thread: StoreThread,
@@ -38,8 +41,20 @@ pub struct OnStore<T: Send + 'static> {
 impl StoreThread {
     #[must_use]
     pub fn new(timeout: Duration) -> Self {
+        Self::with(timeout, false)
+    }
+
+    /// A thread with [its own descriptors](crate::descriptor_table), for a process whose successor
+    /// needs its ports. Calls take and return only data; a file stays in an [`OnStore`].
+    #[must_use]
+    pub fn with_own_table(timeout: Duration) -> Self {
+        Self::with(timeout, true)
+    }
+
+    fn with(timeout: Duration, has_own_table: bool) -> Self {
         Self(Some(Arc::new(Shared {
             timeout,
+            has_own_table,
             late_calls: Arc::default(),
             queue: Mutex::default(),
         })))
@@ -91,12 +106,20 @@ impl StoreThread {
         shared.is_some_and(|shared| shared.late_calls.load(Ordering::SeqCst) > 0)
     }
 
-    /// Takes a value that a call has returned.
-    pub fn own<T: Send + 'static>(&self, value: T) -> OnStore<T> {
-        OnStore {
-            thread: self.clone(),
-            value: Some(Arc::new(Mutex::new(value))),
-        }
+    /// As [`call`](Self::call), for a value with open files, which never leaves the thread.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub fn open<T: Send + 'static>(
+        &self,
+        open: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<OnStore<T>> {
+        let thread = self.clone();
+        self.call(move || {
+            let value = Some(Arc::new(Mutex::new(open()?)));
+            Ok(OnStore { thread, value })
+        })
     }
 }
 
@@ -112,7 +135,7 @@ impl Shared {
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         let queue = match &mut *queue {
             Some(queue) => queue,
-            none => none.insert(start()?),
+            none => none.insert(start(self.has_own_table)?),
         };
 
         let sent = queue.send(call);
@@ -137,7 +160,9 @@ impl<T: Send + 'static> Drop for OnStore<T> {
     fn drop(&mut self) {
         let value = self.value.take();
         if let Some(shared) = &self.thread.0 {
-            drop(shared.send(Box::new(move || drop(value))));
+            // If the thread has ended, its descriptors must not be closed in this thread's table.
+            let value = ManuallyDrop::new(value);
+            drop(shared.send(Box::new(move || drop(ManuallyDrop::into_inner(value)))));
         }
     }
 }
@@ -148,12 +173,17 @@ pub fn is_timeout(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::TimedOut
 }
 
-fn start() -> io::Result<Sender<Call>> {
+fn start(has_own_table: bool) -> io::Result<Sender<Call>> {
     let (queue, calls) = channel::<Call>();
     let thread = std::thread::Builder::new().name("ward-store".to_owned());
     let thread = thread.stack_size(STACK_BYTES);
 
-    thread.spawn(move || calls.into_iter().for_each(|call| call()))?;
+    thread.spawn(move || {
+        if has_own_table {
+            crate::descriptor_table::unshare();
+        }
+        calls.into_iter().for_each(|call| call());
+    })?;
     Ok(queue)
 }
 
@@ -177,7 +207,7 @@ mod tests {
     fn a_late_call_prevents_others_and_delays_a_drop_until_it_has_ended() {
         let thread = StoreThread::new(Duration::from_millis(50));
         let (lock, lock_watcher) = channel::<()>();
-        let lock = thread.own(lock);
+        let lock = thread.open(|| Ok(lock)).unwrap();
         let (store_returns, store) = channel::<()>();
 
         let late = thread.call(move || Ok(store.recv().is_ok()));

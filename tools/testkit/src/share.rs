@@ -37,12 +37,28 @@ impl Share {
     /// When that fails.
     #[must_use]
     pub fn mount(medium: &Path, path: &Path) -> Self {
+        Self::mount_with(medium, path, &[])
+    }
+
+    /// As [`mount`](Self::mount), but closing a file is a call too, as with sshfs. No signal ends
+    /// that call, so the exit of a process that has a file open there waits for the share.
+    #[must_use]
+    pub fn mount_with_flush(medium: &Path, path: &Path) -> Self {
+        Self::mount_with(
+            medium,
+            path,
+            &["--multithreaded", "--enable-lock-forwarding"],
+        )
+    }
+
+    fn mount_with(medium: &Path, path: &Path, options: &[&str]) -> Self {
         let device = || fs::metadata(path).expect("a mount point").dev();
         fs::create_dir_all(path).expect("a mount point");
         let below = device();
 
         let mut bindfs = Command::new("bindfs");
         bindfs.args(["-f", "-o", "attr_timeout=0,entry_timeout=0,nonempty"]);
+        bindfs.args(options);
         let server = bindfs.args([medium, path]).stdin(Stdio::null()).spawn();
         let server = server.expect("bindfs starts");
         let mounted = until("the share", || Some(device()).filter(|it| *it != below));

@@ -141,5 +141,5 @@ fn written_again(file: &File, range: Range<u64>) {
 }
 
 fn path_of(file: &File) -> Option<PathBuf> {
-    fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()
+    fs::read_link(format!("/proc/thread-self/fd/{}", file.as_raw_fd())).ok()
 }

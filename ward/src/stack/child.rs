@@ -39,7 +39,8 @@ pub(crate) enum Event {
 
 #[derive(Debug)]
 pub(crate) struct Exit {
-    pub(crate) status: ExitStatus,
+    /// `None` if the kernel retains the process.
+    pub(crate) status: Option<ExitStatus>,
     /// The reason, where it logged one.
     pub(crate) last_error: Option<Failure>,
     /// For how long it had been ready.
@@ -113,7 +114,7 @@ impl Child {
         tokio::select! {
             // The end comes first: a process that was ready for a moment has ended, too.
             biased;
-            status = self.process.wait() => {
+            status = wait_for_end(&mut self.process) => {
                 let status =
                     status.map_err(|error| Failure::io("cannot wait for a child", &error))?;
                 Ok(Some(Event::Ended(Exit {
@@ -143,20 +144,45 @@ impl Child {
     /// ended by itself.
     pub(crate) async fn stop(mut self, max_wait: Duration) -> Result<bool, Failure> {
         self.pipe = None;
-        let by_itself = match timeout(max_wait, self.process.wait()).await {
+        let by_itself = match timeout(max_wait, wait_for_end(&mut self.process)).await {
             Ok(waited) => {
                 waited.map_err(|error| Failure::io("cannot wait for a child", &error))?;
                 true
             }
             Err(_late) => {
-                let killed = self.process.kill().await;
+                let killed = self.process.start_kill();
                 killed.map_err(|error| Failure::io("cannot kill a child", &error))?;
+                let waited = wait_for_end(&mut self.process).await;
+                waited.map_err(|error| Failure::io("cannot wait for a child", &error))?;
                 false
             }
         };
         forget_pid(&self.pid_file)?;
         Ok(by_itself)
     }
+}
+
+/// Returns no status for a process that has ended, except for a thread that waits for a disk or
+/// share. The kernel reports such an end only when that answers.
+async fn wait_for_end(process: &mut tokio::process::Child) -> std::io::Result<Option<ExitStatus>> {
+    let mut was_zombie = false;
+    loop {
+        if let Ok(waited) = timeout(ZOMBIE_CHECK_INTERVAL, process.wait()).await {
+            return waited.map(Some);
+        }
+
+        // In any exit, the main thread may end a moment before the others.
+        if was_zombie {
+            return Ok(None);
+        }
+        was_zombie = process.id().is_some_and(is_zombie);
+    }
+}
+
+/// Whether the main thread of a process has ended.
+fn is_zombie(pid: u32) -> bool {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"));
+    status.is_ok_and(|status| status.lines().any(|line| line.starts_with("State:\tZ")))
 }
 
 /// Removes the record of a process that is gone and will not come back.
@@ -235,6 +261,9 @@ const ERROR: &str = "error[";
 const LAST_ERROR_BYTES: u64 = 64 * 1024;
 const LOG_BYTES_MAX: u64 = 16 * 1024 * 1024;
 const LOG_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const ZOMBIE_CHECK_INTERVAL: Duration = Duration::from_millis(400);
+// Each check of the log begins the wait for the end anew.
+const _: () = assert!(2 * ZOMBIE_CHECK_INTERVAL.as_millis() < LOG_CHECK_INTERVAL.as_millis());
 /// This very program, also when its file was replaced or removed by an update meanwhile.
 const OWN_PROGRAM: &str = "/proc/self/exe";
 

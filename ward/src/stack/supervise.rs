@@ -170,12 +170,15 @@ impl SupervisionLoop {
             return RestartDecision::Never;
         }
         let wait = self.restart_pause(exit.ready_for);
-        match &exit.last_error {
-            Some(why) => {
+        match (&exit.last_error, exit.status) {
+            (Some(why), _) => {
                 print_note(format_args!("{name} ended: {why}"));
                 self.report_failure(why);
             }
-            None => print_note(format_args!("{name} ended ({})", exit.status)),
+            (None, Some(status)) => print_note(format_args!("{name} ended ({status})")),
+            (None, None) => print_note(format_args!(
+                "{name} ended; the kernel retains a thread of it until its disk or share answers"
+            )),
         }
         print_note(format_args!(
             "{name} is started again in {} ms",

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use rustix::process::Pid;
+use rustix::process::{Pid, Signal, kill_process};
 use testkit::Share;
 
 use crate::archive::{joined, message, send_messages};
@@ -17,26 +17,28 @@ use crate::readiness::{address, until_printed, until_served};
 use crate::routes::{json_of, run};
 use crate::servers::Server;
 
+type Mount = fn(&Path, &Path) -> Share;
+
 /// Moves a folder onto a share that is mounted in its place. `None` after a skip.
-fn share_at(dir: &Path, medium: &Path) -> Option<Share> {
+fn share_at(dir: &Path, medium: &Path, mount: Mount) -> Option<Share> {
     if !Share::is_possible() {
         skip(Share::NEEDS);
         return None;
     }
     fs::create_dir_all(dir).unwrap();
     fs::rename(dir, medium).unwrap();
-    Some(Share::mount(medium, dir))
+    Some(mount(medium, dir))
 }
 
 /// A stopped stack whose archive is on a share, and the address of its device.
-fn core_on_share(server: &Server) -> Option<(Stack, Share, SocketAddr)> {
+fn core_on_share(server: &Server, mount: Mount) -> Option<(Stack, Share, SocketAddr)> {
     let device = free_address();
     let route = format!("mon-1:hl7@{device}={}", server.address);
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route, "--collector", "off"]);
     stack.stop();
 
     let medium = stack.dir().with_file_name("nas");
-    let share = share_at(&stack.dir().join("core/archive"), &medium)?;
+    let share = share_at(&stack.dir().join("core/archive"), &medium, mount)?;
     Some((stack, share, device))
 }
 
@@ -59,7 +61,7 @@ fn append(config: &Path, table: &str) {
 #[ignore = "ci: needs root"]
 fn a_core_spools_and_restarts_while_its_archive_hangs() {
     let server = Server::hl7();
-    let Some((mut stack, share, device)) = core_on_share(&server) else {
+    let Some((mut stack, share, device)) = core_on_share(&server, Share::mount) else {
         return;
     };
     stack.start();
@@ -99,8 +101,60 @@ fn a_core_spools_and_restarts_while_its_archive_hangs() {
 
 #[test]
 #[ignore = "ci: needs root"]
+fn the_successor_of_a_killed_core_serves_while_its_archive_hangs() {
+    let server = Server::hl7();
+    let Some((mut stack, share, device)) = core_on_share(&server, Share::mount_with_flush) else {
+        return;
+    };
+    stack.start();
+    let config = stack.dir().join("core/gateway.toml");
+    let status = format!("gateway status --config {}", config.display());
+    send_messages(device, &[message(0)]);
+    until_printed(&stack, "archive list", "mon-1");
+
+    // A job that the hang finds within a step would still retain the ports.
+    let killed = stack.pid("core").unwrap();
+    wait_for("a hang between the steps of the jobs", || {
+        share.hang();
+        if !has_file_below(killed, &stack.dir().join("core/archive")) {
+            return Some(());
+        }
+        share.resume();
+        None
+    });
+    kill_process(killed, Signal::KILL).unwrap();
+
+    wait_for("the successor", || {
+        stack.pid("core").filter(|it| *it != killed)
+    });
+    until_printed(&stack, &status, NO_ANSWER);
+    send_messages(device, &[message(1)]);
+
+    let messages = stack.messages();
+    assert!(messages.contains("the kernel retains"), "{messages}");
+    assert!(!messages.contains("is taken"), "{messages}");
+
+    share.resume();
+    wait_for("the end of the fault", || {
+        let faults = json_of(&stack, &status)["faults"].to_string();
+        (!faults.contains("ARCHIVE_MISSING")).then_some(())
+    });
+    let expected = [0, 1].map(message).concat();
+    assert_eq!(joined(&stack, "mon-1", "to-service"), expected);
+    assert_eq!(json_of(&stack, "archive verify")["sound"], true);
+}
+
+/// Whether the table of descriptors that has a process's ports also has a file below `dir`.
+fn has_file_below(process: Pid, dir: &Path) -> bool {
+    let table = fs::read_dir(format!("/proc/{}/fd", process.as_raw_nonzero())).unwrap();
+    let mut files = table.filter_map(|entry| fs::read_link(entry.ok()?.path()).ok());
+    files.any(|file| file.starts_with(dir))
+}
+
+#[test]
+#[ignore = "ci: needs root"]
 fn a_core_is_reloaded_and_upgraded_while_its_archive_hangs() {
-    let Some((stack, share, _)) = core_on_share(&Server::hl7()) else {
+    let Some((stack, share, _)) = core_on_share(&Server::hl7(), Share::mount) else {
         return;
     };
     let config = stack.dir().join("core/gateway.toml");
@@ -133,7 +187,11 @@ fn a_core_is_reloaded_and_upgraded_while_its_archive_hangs() {
 fn backups_fail_while_their_share_hangs() {
     let mut nodes = Nodes::of(1);
     let target = nodes.text("backups");
-    let Some(share) = share_at(Path::new(&target), Path::new(&nodes.text("nas"))) else {
+    let Some(share) = share_at(
+        Path::new(&target),
+        Path::new(&nodes.text("nas")),
+        Share::mount,
+    ) else {
         return;
     };
     let until_failing = |nodes: &Nodes, value: &str| {
@@ -178,7 +236,7 @@ fn a_collector_names_the_folder_of_a_siem_that_hangs() {
     let route = format!("mon-1:hl7@{device}={}", server.address);
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route]);
     let folder = stack.dir().with_file_name("siem");
-    let Some(share) = share_at(&folder, &folder.with_file_name("nas")) else {
+    let Some(share) = share_at(&folder, &folder.with_file_name("nas"), Share::mount) else {
         return;
     };
     let file = folder.join("ward.log");

@@ -38,7 +38,7 @@ impl FormatSource {
         }
 
         let dir = archive_dir.to_owned();
-        let segments = StoreThread::new(LIST_TIMEOUT).call(move || segments_in(&dir));
+        let segments = StoreThread::with_own_table(LIST_TIMEOUT).call(move || segments_in(&dir));
         let has_segments = segments.is_ok_and(|it| !it.is_empty());
         if !has_segments && timeout(START_TIMEOUT, self.has_switched()).await == Ok(true) {
             self.remember().await;

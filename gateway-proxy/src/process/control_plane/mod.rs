@@ -30,6 +30,7 @@ use kms_client::model::{ContainLevel, GatewayRole};
 use net::identity::{Identity, Lineage, Role as SpiffeRole, SpiffeId};
 use net::tls::{ALPN_TUNNEL, ExpectedPeer, ExpiryCheck, server_config};
 use rustls::ServerConfig;
+use sys::store_thread::{self, StoreThread};
 use sys::task::AbortOnDrop;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
@@ -481,7 +482,7 @@ async fn prepare_core(
         holds: HoldSource {
             identity_dir: config.identity_dir.clone(),
             archive: stores::archive(config),
-            ..HoldSource::default()
+            thread: StoreThread::with_own_table(store_thread::TIMEOUT),
         },
         retention_clock: archive.as_ref().map(open_clock),
         archive,

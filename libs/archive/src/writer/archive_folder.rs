@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use common::known_store::unless_absent;
-use sys::file::Lock;
+use sys::descriptor_table::ProcessLock;
 use sys::store_thread::{OnStore, StoreThread};
 
 use super::WriterConfig;
@@ -18,7 +18,7 @@ pub(super) struct ArchiveFolder {
 }
 
 struct LockedArchive {
-    _lock: OnStore<Lock>,
+    _lock: OnStore<ProcessLock>,
     device: u64,
     name: ArchiveName,
 }
@@ -34,7 +34,7 @@ impl ArchiveFolder {
     pub(super) fn new(settings: &WriterConfig) -> Self {
         // Only a known archive has a spool, and without that there is nothing to do but wait.
         let thread = match settings.known {
-            Some(_) => StoreThread::new(settings.answer_timeout),
+            Some(_) => StoreThread::with_own_table(settings.answer_timeout),
             None => StoreThread::inline(),
         };
         Self {
@@ -58,16 +58,16 @@ impl ArchiveFolder {
         // This process may have the lock already.
         self.unlock();
 
-        let (lock, file) = self.call(|dir| {
-            let path = dir.join(LOCK);
-            Ok((Lock::acquire(&path)?, fs::metadata(&path)?))
-        })?;
+        let path = self.dir.join(LOCK);
+        let lock = self.thread.open(move || ProcessLock::acquire(&path))?;
+        let file = self.call(|dir| fs::metadata(dir.join(LOCK)))?;
+
         let name = ArchiveName {
             id,
             lock_inode: file.ino(),
         };
         self.locked = Some(LockedArchive {
-            _lock: self.thread.own(lock),
+            _lock: lock,
             device: file.dev(),
             name: name.clone(),
         });

@@ -15,6 +15,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// Informed of gaps, on the archive's thread: the device, or an empty text if that is unknown; the
 /// cause; the bytes, or 0 if they are unknown. It must not block.
+///
+/// It may be called on a thread with its own descriptors, so it must not wake a task of tokio.
 pub type GapListener = fn(&str, GapCause, u64);
 
 /// Owned by the archive's thread.

@@ -76,13 +76,13 @@ impl SegmentFile {
             segment_id,
             committed: 0,
         };
-        let created = thread.call(move || OpenFiles::create(&new, segment_id));
+        let created = thread.open(move || OpenFiles::create(&new, segment_id));
         let files = created.map_err(|error| WriteError::of_call(error, removal))?;
 
         Ok(Self {
             sequence,
             segment_id,
-            files: thread.own(files),
+            files,
             committed,
             written: 0,
             first_keys: keys,

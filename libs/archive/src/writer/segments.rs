@@ -68,7 +68,7 @@ impl SegmentFolder {
             archived_devices: Arc::default(),
             rewrapped: Arc::default(),
             known: settings.known.clone(),
-            checks: StoreThread::new(settings.answer_timeout),
+            checks: StoreThread::with_own_table(settings.answer_timeout),
             fault: destination.fault.clone(),
             awaits_space: destination.awaits_space.clone(),
             queue: queue.clone(),

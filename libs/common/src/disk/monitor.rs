@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
+use sys::descriptor_table;
 use sys::disk::{Reserve, Space};
 
 use super::history::History;
@@ -35,14 +36,19 @@ impl DiskMonitor {
         for (folder, path) in folders {
             if devices.insert(device_of(path)) {
                 let reserve = Reserve::shared(path.join(RESERVE_FILE), reserve_bytes);
-                self.start(folder, path, Some(reserve));
+                self.start(folder, path, Some(reserve), || {});
             }
         }
     }
 
     /// Watches a folder of bulk data. Nothing is written to it.
     pub fn watch(&self, folder: &'static str, path: &Path) {
-        self.start(folder, path, None);
+        self.start(folder, path, None, || {});
+    }
+
+    /// The same on a thread that [retains no port](descriptor_table) while the folder hangs.
+    pub fn watch_with_own_table(&self, folder: &'static str, path: &Path) {
+        self.start(folder, path, None, descriptor_table::unshare);
     }
 
     /// A report for each name of a folder. Of several disks with one name, it is the worst.
@@ -59,7 +65,13 @@ impl DiskMonitor {
         reports
     }
 
-    fn start(&self, folder: &'static str, path: &Path, reserve: Option<Arc<Reserve>>) {
+    fn start(
+        &self,
+        folder: &'static str,
+        path: &Path,
+        reserve: Option<Arc<Reserve>>,
+        prepare_thread: fn(),
+    ) {
         let disk = Arc::new(Disk {
             folder,
             // An empty path is the working directory.
@@ -72,7 +84,11 @@ impl DiskMonitor {
 
         let thread = std::thread::Builder::new().name("ward-disk".to_owned());
         let thread = thread.stack_size(STACK_BYTES);
-        if let Err(error) = thread.spawn(move || measure_loop(&watched)) {
+        let run = move || {
+            prepare_thread();
+            measure_loop(&watched);
+        };
+        if let Err(error) = thread.spawn(run) {
             tracing::warn!(%error, folder, "free disk space is not measured");
         }
     }

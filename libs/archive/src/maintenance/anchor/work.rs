@@ -101,11 +101,11 @@ impl<K: Kms> AnchorWorker<K> {
         }
 
         // A check reads only a ledger that has grown, and so passes one that was cut short.
-        match (self.anchored, self.entries()) {
-            (Some(anchored), Ok(entries)) if anchored.entries <= entries => {
-                Status::observed_now("the cluster had the ledger's entries")
-            }
-            (_, _) => Status::unknown("the ledger could not be compared with its anchor"),
+        let is_in_ledger = |it: LedgerChain| self.entries().is_ok_and(|all| it.entries <= all);
+        if self.anchored.is_some_and(is_in_ledger) {
+            Status::observed_now("the cluster had the ledger's entries")
+        } else {
+            Status::unknown("the ledger could not be compared with its anchor")
         }
     }
 
@@ -124,11 +124,15 @@ impl<K: Kms> AnchorWorker<K> {
         let behind = *self.behind.get_or_insert_with(sys::clock::monotonic);
         metrics::waiting(known.map(|known| entries - known), behind.elapsed());
         // The retention job creates it.
-        let Some(ledger) = Ledger::open(&self.dir)? else {
+        let Some(archive) = Ledger::open(&self.dir)?.map(|it| it.archive_id()) else {
             return Ok(AnchorState::Done);
         };
-        let archive = ledger.archive_id();
+
+        // This waits for as long as the KMS is away, so no file is open meanwhile (ADR 0090).
         let anchored = self.kms.anchor(archive, None)?;
+        let Some(ledger) = Ledger::open(&self.dir)?.filter(|it| it.archive_id() == archive) else {
+            return Ok(AnchorState::Done);
+        };
         let diverged = !self.send_entries(archive, ledger, anchored)?;
         if diverged && self.kms.generation() != generation {
             // A restore has taken the anchor back between two requests.

@@ -2,7 +2,7 @@
 //! Until the record is durable nothing is removed, and after it the next start removes the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use envelope::segment::{
     signature_name,
 };
 
-use super::ledger::LedgerWriter;
+use super::ledger::{LedgerWriter, open_for_append};
 use crate::maintenance::retention::ledger::reserve;
 use crate::reader::{DELETIONS, Deletions, HoldLock, HoldOrder, holds};
 
@@ -20,7 +20,6 @@ use crate::reader::{DELETIONS, Deletions, HoldLock, HoldOrder, holds};
 pub(super) struct DeletionLog {
     dir: PathBuf,
     pub(super) book: LedgerWriter,
-    file: File,
     /// Length of the whole records.
     length: u64,
     /// Segments that were to be deleted and are still there.
@@ -67,7 +66,6 @@ impl DeletionLog {
         Ok(Self {
             dir: dir.to_owned(),
             book: LedgerWriter::open(dir)?,
-            file,
             length,
             left,
         })
@@ -112,12 +110,13 @@ impl DeletionLog {
             };
             let mut record = Vec::new();
             deletion.append(&mut record);
-            self.file.write_all_at(&record, self.length)?;
+            let file = open_for_append(&self.dir.join(DELETIONS), self.length)?;
+            file.write_all_at(&record, self.length)?;
             reached(CrashPoint::Written)?;
-            sys::durable::sync(&self.file)?;
+            sys::durable::sync(&file)?;
 
             self.length += record.len() as u64;
-            reserve(&self.file, self.length);
+            reserve(&file, self.length);
             self.left.insert(sequence);
         }
         reached(CrashPoint::Recorded)?;

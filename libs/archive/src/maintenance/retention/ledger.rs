@@ -6,7 +6,7 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use envelope::id::ArchiveId;
@@ -20,7 +20,7 @@ use crate::reader::{Deletions, LEDGER, Ledger};
 
 #[derive(Debug)]
 pub(super) struct LedgerWriter {
-    file: File,
+    path: PathBuf,
     chain: LedgerChain,
     /// The numbers that were entered: a few bytes for each segment that there ever was.
     closed: BTreeSet<u64>,
@@ -52,17 +52,17 @@ impl LedgerWriter {
         let mut options = OpenOptions::new();
         let file = options.read(true).write(true).open(dir.join(LEDGER))?;
         let book = Self {
-            file,
+            path: dir.join(LEDGER),
             chain: ledger.reached(),
             closed,
             deleted,
         };
-        if book.file.metadata()?.len() > book.bytes() {
-            book.file.set_len(book.bytes())?;
+        if file.metadata()?.len() > book.bytes() {
+            file.set_len(book.bytes())?;
         }
-        reserve(&book.file, book.bytes());
-        sys::durable::write_again(&book.file, 0..book.bytes())?;
-        sys::durable::sync(&book.file)?;
+        reserve(&file, book.bytes());
+        sys::durable::write_again(&file, 0..book.bytes())?;
+        sys::durable::sync(&file)?;
         Ok(book)
     }
 
@@ -89,10 +89,11 @@ impl LedgerWriter {
         }
         let mut chain = self.chain;
         let record = record(&mut chain, &LedgerEntry::of(event, sequence, summary));
-        self.file.write_all_at(&record, self.bytes())?;
-        sys::durable::sync(&self.file)?;
+        let file = open_for_append(&self.path, self.bytes())?;
+        file.write_all_at(&record, self.bytes())?;
+        sys::durable::sync(&file)?;
         self.chain = chain;
-        reserve(&self.file, self.bytes());
+        reserve(&file, self.bytes());
         match event {
             LedgerEvent::Closed => self.closed.insert(sequence),
             LedgerEvent::Deleted => self.deleted.insert(sequence),
@@ -146,6 +147,17 @@ fn record(chain: &mut LedgerChain, entry: &LedgerEntry) -> Vec<u8> {
     let entry = entry.encode();
     chain.push(&entry);
     [&entry[..], &chain.head].concat()
+}
+
+/// Opens a file of records that must have `length` bytes. None stays open between two records: on a
+/// share that hangs, it would retain the ports of a killed gateway (ADR 0090).
+pub(super) fn open_for_append(path: &Path, length: u64) -> io::Result<File> {
+    let file = OpenOptions::new().read(true).write(true).open(path)?;
+    if file.metadata()?.len() != length {
+        let message = format!("another program has changed {}", path.display());
+        return Err(io::Error::other(message));
+    }
+    Ok(file)
 }
 
 /// Reserves blocks for the records behind `length`: on a full disk only a deletion frees space, and

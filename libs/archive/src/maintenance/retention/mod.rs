@@ -36,7 +36,7 @@ use common::confirmed_time::ConfirmedClock;
 pub(crate) use delete::is_held;
 pub(super) use ledger::sync_ledger;
 use sign::Signer;
-use sys::store_thread::StoreThread;
+use sys::store_thread::{StoreThread, TIMEOUT};
 use tokio::sync::watch;
 use work::RetentionWorker;
 
@@ -63,7 +63,8 @@ impl RetentionClock {
     pub fn open(state_dir: &Path, archive_dir: &Path) -> Self {
         let path = archive_dir.join(LEDGER);
         let newest_ms = || {
-            let ledger = StoreThread::default().call(move || path.metadata()).ok()?;
+            let thread = StoreThread::with_own_table(TIMEOUT);
+            let ledger = thread.call(move || path.metadata()).ok()?;
             u64::try_from(ledger.mtime()).ok()?.checked_mul(1_000)
         };
         Self {
