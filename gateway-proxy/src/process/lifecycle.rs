@@ -304,6 +304,8 @@ impl GatewayProcess {
 
     /// Ends, once its flows have, or `within` has elapsed.
     async fn end(mut self, within: Duration) -> Result<(), Error> {
+        // First, since from here on no process accepts until this one has closed its archive.
+        self.gateway.prepare_close().await;
         self.stop_accepting();
         self.refuse_orders();
         let left = self.drain.finished(within).await;

@@ -87,8 +87,15 @@ impl StoreThread {
         shared.send(Box::new(move || {
             drop(answer.send(catch_unwind(AssertUnwindSafe(work))));
         }))?;
-        if let Ok(result) = answered.recv_timeout(shared.timeout) {
-            return result.unwrap_or_else(|cause| resume_unwind(cause));
+
+        // Behind another caller's late call, this one would wait in vain.
+        let mut left = shared.timeout;
+        while !left.is_zero() && !self.is_blocked() {
+            let slice = left.min(BLOCKED_CHECK_INTERVAL);
+            if let Ok(result) = answered.recv_timeout(slice) {
+                return result.unwrap_or_else(|cause| resume_unwind(cause));
+            }
+            left -= slice;
         }
 
         let late_calls = Arc::clone(&shared.late_calls);
@@ -193,6 +200,8 @@ fn no_answer() -> io::Error {
 
 /// Longer than a busy disk takes for a sync, and shorter than devices wait for an answer.
 pub const TIMEOUT: Duration = Duration::from_secs(4);
+
+const BLOCKED_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Small, because a process locks its memory.
 const STACK_BYTES: usize = 512 << 10;

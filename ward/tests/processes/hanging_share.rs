@@ -2,7 +2,7 @@
 //! names it.
 
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -180,6 +180,37 @@ fn a_core_is_reloaded_and_upgraded_while_its_archive_hangs() {
     assert!(upgraded.contains("has taken over"), "{upgraded}");
     assert!(wait_for("its end", || former.try_wait().unwrap()).success());
     until_printed(&stack, &status, NO_ANSWER);
+}
+
+#[test]
+#[ignore = "ci: needs root"]
+fn a_stopping_core_accepts_until_its_spool_has_taken_over() {
+    let Some((stack, share, _)) = core_on_share(&Server::hl7(), Share::mount) else {
+        return;
+    };
+    let config = stack.dir().join("core/gateway.toml");
+    let tunnel = address(&stack, "core/gateway.toml", ["tunnel", "listen"]);
+    let mut gateway = Command::new(WARD);
+    gateway.args(["gateway", "--config"]).arg(&config);
+    let mut core = gateway.spawn().unwrap();
+    let _core = Gateway(Pid::from_child(&core));
+
+    let status = format!("gateway status --config {}", config.display());
+    until_printed(&stack, &status, "core is ");
+    TcpStream::connect(tunnel).unwrap();
+
+    // The KMS is away, so its jobs wait for that.
+    let archive = stack.dir().join("core/archive");
+    wait_for("jobs without an open file", || {
+        (!has_file_below(Pid::from_child(&core), &archive)).then_some(())
+    });
+
+    share.hang();
+    kill_process(Pid::from_child(&core), Signal::TERM).unwrap();
+    wait_for("the port to close", || TcpStream::connect(tunnel).err());
+
+    assert!(stack.dir().join("core/identity/archive-spool").exists());
+    assert!(wait_for("its end", || core.try_wait().unwrap()).success());
 }
 
 #[test]

@@ -393,6 +393,13 @@ impl ControlPlane {
         })
     }
 
+    /// Lets an archive that hangs be noticed, which would otherwise delay [`close`](Self::close).
+    pub(super) async fn prepare_close(&self) {
+        if let Some(archive) = &self.archive {
+            archive.prepare_stop().await;
+        }
+    }
+
     /// Ends all tasks, the archive last: it still leases data keys while it writes.
     pub(super) async fn close(mut self) {
         let jobs = self.jobs;
@@ -400,7 +407,10 @@ impl ControlPlane {
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
                 // Before the writer: they work in the folder that it has locked.
-                if !RunningJob::stop_all(jobs) {
+                let timeout = archive
+                    .as_ref()
+                    .map_or(store_thread::TIMEOUT, ArchiveWriter::job_timeout);
+                if !RunningJob::stop_all(jobs, timeout) {
                     tracing::warn!("a job of the archive has not ended; the next start resumes it");
                     archive.iter().for_each(ArchiveWriter::retain_lock);
                 }

@@ -75,7 +75,7 @@ impl RunningJob {
     /// As [`stop`](Self::stop), all at once; returns whether all have ended. A job that its disk
     /// blocks is left behind, and ends with the process: each step survives a crash.
     #[must_use]
-    pub fn stop_all(jobs: Vec<Self>) -> bool {
+    pub fn stop_all(jobs: Vec<Self>, timeout: Duration) -> bool {
         let threads: Vec<_> = jobs.into_iter().map(Self::request_stop).collect();
         let join_all = move || {
             for (job, thread) in threads {
@@ -83,7 +83,7 @@ impl RunningJob {
             }
             Ok(())
         };
-        StoreThread::default().call(join_all).is_ok()
+        StoreThread::new(timeout).call(join_all).is_ok()
     }
 
     fn request_stop(self) -> (&'static str, JoinHandle<()>) {
@@ -128,7 +128,7 @@ mod tests {
     fn a_job_that_is_blocked_is_left_behind() {
         let (_disk, blocked) = sync_channel(0);
         let job = RunningJob::start("blocked", |_| Blocked(blocked)).unwrap();
-        assert!(!RunningJob::stop_all(vec![job]));
+        assert!(!RunningJob::stop_all(vec![job], Duration::from_millis(50)));
     }
 
     #[test]

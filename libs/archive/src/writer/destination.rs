@@ -112,6 +112,16 @@ impl Destination {
         true
     }
 
+    /// Returns whether an earlier run has left a spool. The archive then lacks messages from the
+    /// start, also before it was [opened](Self::open).
+    pub(super) fn report_spool(&self) -> bool {
+        let has_spool = self.spool.dir.exists();
+        if has_spool {
+            self.report(MOVING);
+        }
+        has_spool
+    }
+
     pub(super) fn is_spooling(&self) -> bool {
         self.is_spooling
     }

@@ -121,6 +121,9 @@ pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a start waits to learn that another gateway has the archive. Devices wait meanwhile.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How long a stop waits for jobs while the archive is missing or hangs. Devices wait meanwhile.
+pub(super) const JOB_TIMEOUT_WITHOUT_ARCHIVE: Duration = Duration::from_millis(300);
+
 /// How long a stop waits for the archive's thread, which the spool's disk can block.
 pub(super) const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 

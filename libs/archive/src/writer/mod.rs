@@ -78,6 +78,7 @@ pub use spool::spool_dir;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::store_thread::{self, StoreThread};
 use tokio::sync::oneshot;
+use tokio::task::spawn_blocking;
 use worker::{Worker, WorkerResources};
 
 use self::destination::Destination;
@@ -185,6 +186,8 @@ impl ArchiveWriter {
         on_gap: GapListener,
     ) -> Result<Self, StartError> {
         let destination = Destination::new(&settings, on_gap);
+        // Such a run does not take the lock first, so there is nothing to learn by waiting.
+        let begins_in_spool = destination.report_spool();
         let has_blocked_job = destination.has_blocked_job.clone();
         let (queue, receiver) = queue(settings.queue_bytes);
         let queue = Arc::new(queue);
@@ -213,7 +216,7 @@ impl ArchiveWriter {
         let builder = std::thread::Builder::new().name("ward-archive".into());
         let thread = builder.spawn(body).map_err(StartError::Thread)?;
 
-        if let Ok(error) = lock_report.recv_timeout(limits::START_TIMEOUT) {
+        if !begins_in_spool && let Ok(error) = lock_report.recv_timeout(limits::START_TIMEOUT) {
             return Err(StartError::Locked(error));
         }
         Ok(Self {
@@ -254,6 +257,28 @@ impl ArchiveWriter {
         let (done, answer) = oneshot::channel();
         self.queue.flush(done);
         answer
+    }
+
+    /// Returns once [`stop`](Self::stop) would not have to wait for an archive that hangs now: by
+    /// then the spool has taken over. A gateway calls it while it still accepts connections.
+    pub async fn prepare_stop(&self) {
+        let segments = self.segments();
+        let is_suspect = move || segments.fault().is_some() || segments.is_hanging();
+        if !spawn_blocking(is_suspect).await.unwrap_or(false) {
+            return;
+        }
+
+        // A spool that is full never answers.
+        drop(tokio::time::timeout(store_thread::TIMEOUT, self.flush()).await);
+    }
+
+    /// How long a stop waits for the maintenance jobs. One that a hang has blocked does not end.
+    #[must_use]
+    pub fn job_timeout(&self) -> Duration {
+        match self.segments.fault() {
+            Some(_) => limits::JOB_TIMEOUT_WITHOUT_ARCHIVE,
+            None => store_thread::TIMEOUT,
+        }
     }
 
     /// Has [`stop`](Self::stop) leave the archive locked until this process has ended, because a

@@ -142,6 +142,11 @@ impl SegmentFolder {
         (self.fault().is_none() || awaits_space) && self.is_known()
     }
 
+    /// Blocks until the folder has answered, or that has timed out.
+    pub(super) fn is_hanging(&self) -> bool {
+        !self.is_known() && self.checks.is_blocked()
+    }
+
     fn is_known(&self) -> bool {
         let known = self.known.as_ref();
         known.is_none_or(|known| known.check_on(&self.checks).is_ok())
