@@ -9,7 +9,8 @@ use ward_proto::v1;
 
 use super::{Client, Included};
 use crate::model::{
-    GatewaySettings, MissingPath, gateway_settings_to_wire, missing_paths_from_wire,
+    EntryError, EntryName, GatewaySettings, MissingPath, gateway_settings_to_wire,
+    missing_paths_from_wire,
 };
 
 impl Client {
@@ -80,5 +81,24 @@ impl Client {
         let settings = Some(gateway_settings_to_wire(settings));
         let request = v1::ReportSettingsRequest { settings };
         self.call(request).await.map(drop)
+    }
+}
+
+impl Included {
+    /// Removes the refusals that a node would not give for these devices.
+    pub(super) fn remove_from(&self, mut denied: Vec<EntryError>) -> Vec<EntryError> {
+        let count = denied.iter().filter_map(cut_off_device).count();
+        let has_all = u32::try_from(count) == Ok(self.count);
+
+        let is_included = |device: &String| has_all || self.device_ids.contains(device);
+        denied.retain(|error| !cut_off_device(error).is_some_and(is_included));
+        denied
+    }
+}
+
+fn cut_off_device(error: &EntryError) -> Option<&String> {
+    match &error.entry {
+        EntryName::Route { device, service } if service.is_empty() => Some(device),
+        EntryName::Route { .. } | EntryName::Service(_) => None,
     }
 }

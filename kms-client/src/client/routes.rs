@@ -50,7 +50,9 @@ impl Client {
     }
 
     /// As [`Self::check_routes`], with the changes that would be `DENIED` because they concern a
-    /// contained device which the caller may not release.
+    /// contained device which the caller may not release. That list also has each device of life
+    /// support that would be cut off and is not [included](Self::including), as a route without a
+    /// service.
     ///
     /// # Errors
     ///
@@ -65,10 +67,9 @@ impl Client {
             errors: response.errors.into_iter().map(Into::into).collect(),
             new_devices: response.new_devices,
         };
-        Ok((
-            checked,
-            response.denied.into_iter().map(Into::into).collect(),
-        ))
+
+        let denied = response.denied.into_iter().map(Into::into).collect();
+        Ok((checked, self.included.remove_from(denied)))
     }
 
     /// Has the gateways reset the open flows that use a former version of these routes and

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use common::criticality::Criticality;
 use common::status::Status;
 use common::text::{counted, first_of};
+use routes::{EntryError, EntryName};
 use ward_proto::v1::{self, WriteOptions};
 
 use crate::api::context::NodeContext;
@@ -89,6 +90,27 @@ pub(super) fn check(
         counted(device_ids(&lost).len() as u64, "device"),
         listed(&lost)
     )))
+}
+
+/// What [`check`] would refuse if no device were included: an error for each device, whose entry
+/// names no service. By that a client knows which errors its included devices remove.
+pub(super) fn refusals(node: &NodeContext, command: Command) -> Result<Vec<EntryError>, ApiError> {
+    let proposal = Proposal::internal(node.replica.now_ms(), command);
+    let lost = lost_by(node, &proposal)?;
+
+    let by_device = lost.chunk_by(|one, next| one.route.device_id == next.route.device_id);
+    let refusals = by_device.map(|paths| {
+        let device = paths[0].route.device_id.clone();
+        let message = format!(
+            "it would cut off life support: {}. If you intend this, add --include {device}",
+            listed(paths)
+        );
+
+        let service = String::new();
+        let entry = EntryName::Route { device, service };
+        EntryError { entry, message }
+    });
+    Ok(refusals.collect())
 }
 
 /// What revoking a gateway cuts off. Once it is revoked, that is all life support without a path,

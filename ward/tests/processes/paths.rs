@@ -2,11 +2,15 @@
 
 use std::process::Output;
 
+use kms_client::Client;
+use kms_client::model::GatewayRole;
 use serde_json::json;
 
 use crate::contain::Site;
-use crate::harness::{Stack, wait_for};
+use crate::harness::{Stack, free_address, wait_for};
 use crate::inventory::at_terminal;
+use crate::replaced_edge::enroll;
+use crate::routes::{connect, with_lab};
 use crate::typing::{assert_prints, assert_refused};
 
 fn run(stack: &Stack, line: &str) -> Output {
@@ -53,4 +57,59 @@ fn no_command_cuts_off_life_support_without_naming_it() {
     assert!(is_path_missing());
     assert_prints(run(stack, "cluster status"), &["life support has no path"]);
     assert_prints(run(stack, "cluster revoke-gateway edge"), &["pump-1 with"]);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn the_dry_run_of_an_import_shows_what_the_guard_would_refuse() {
+    let (stack, _lab) = with_lab();
+    let listen = connect(&stack, "vent-1");
+    let declare = "device edit vent-1 --criticality life-support";
+    assert_prints(run(&stack, declare), &[]);
+
+    // The import moves it to an edge that a policy forbids, and enrols another device.
+    add_spare_edge(&stack);
+    let file = stack.dir().join("spare.cedar");
+    let policy = r#"@id("spare") forbid (principal, action == Ward::Action::"Connect", resource)
+        when { principal has gateway && principal.gateway == Ward::Gateway::"spare" };"#;
+    std::fs::write(&file, policy).unwrap();
+    assert_prints(run(&stack, &format!("policy add {}", file.display())), &[]);
+
+    let table = format!(
+        "device,protocol,edge,listen,from,service\n\
+         vent-1,hl7,spare,{listen},127.0.0.1,lab\n\
+         mon-1,hl7,edge,{},127.0.0.1,lab\n",
+        free_address()
+    );
+    let import = |options: &str| {
+        let line = format!("route import - {options}");
+        stack.ward_with(&Vec::from_iter(line.split_whitespace()), table.as_bytes())
+    };
+
+    let refusal = "life support: vent-1 with lab (a policy forbids it)";
+    for options in [
+        "",
+        "--dry-run",
+        "--dry-run --include mon-1",
+        "--dry-run --include-count 2",
+    ] {
+        assert_refused(&import(options), "INVALID_ARGUMENT", refusal);
+    }
+    for options in ["--dry-run --include vent-1", "--dry-run --include-count 1"] {
+        assert_prints(import(options), &[]);
+    }
+}
+
+/// Enrols an edge that the cluster knows, and that does not run.
+fn add_spare_edge(stack: &Stack) {
+    let dir = stack.dir().with_file_name("spare");
+    let token = stack.json(&["token", "add", "spare", "--role", "edge"]);
+    assert_prints(enroll(stack, &token, &dir, &[]), &[]);
+
+    let announce = async {
+        let spare = Client::open(&dir).unwrap();
+        spare.announce_gateway(GatewayRole::Edge, None).await
+    };
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    runtime.block_on(announce).unwrap();
 }

@@ -21,7 +21,7 @@ impl Drop for Gateway {
     }
 }
 
-fn enroll(stack: &Stack, token: &Value, out: &Path, options: &[&str]) -> Output {
+pub(crate) fn enroll(stack: &Stack, token: &Value, out: &Path, options: &[&str]) -> Output {
     let mut command = stack.verb(&["enroll", "--role", "edge"]);
     for (option, name) in [
         ("--endpoint", "endpoint"),

@@ -53,7 +53,7 @@ pub async fn check(
         0 => Ok(Vec::new()),
         1..=CHANGE_ENTRIES_MAX => {
             let (mut checked, denied) = client.check_routes_with_denials(&changes).await?;
-            // A real attempt goes to the cluster, which answers DENIED and audits it.
+            // A real attempt goes to the cluster, which refuses and audits it.
             if is_dry_run {
                 checked.errors.extend(denied);
             }

@@ -181,6 +181,10 @@ impl Plan {
             match (index.and_then(Result::ok), &error.entry) {
                 (Some(at), EntryName::Route { .. }) => self.rows[at].errors.push(error.message),
                 (Some(at), EntryName::Service(_)) => self.rows[at].errors.push(error.to_string()),
+                // It is about a whole device, which the message names.
+                (None, EntryName::Route { service, .. }) if service.is_empty() => {
+                    self.other_errors.push(error.message);
+                }
                 (None, _) => self.other_errors.push(error.to_string()),
             }
         }

@@ -13,13 +13,14 @@ use super::contained;
 use crate::api::convert;
 use crate::api::devices::changes::{decide_enrollment, decide_move};
 use crate::api::error::ApiError;
+use crate::api::path_guard;
 use crate::api::propose::{OnConflict, WriteIntent, propose, propose_for_cluster};
 use crate::api::request::{RequestContext, may_be_applied, record_text};
 use crate::api::route_entries::{checked_key, describe_change, name_of};
 use crate::audit::AuditRecord;
 use crate::policy::{Action, Authorized};
 use crate::raft::Applied;
-use crate::state::commands::{ChangeRoutes, ChangedEntry, Command, EndOutdatedFlows};
+use crate::state::commands::{ChangeRoutes, ChangedEntry, Command, EndOutdatedFlows, MoveDevice};
 use crate::state::{Index, Outcome};
 
 /// Serves ChangeRoutes. The audit log gets each entry before and after.
@@ -152,7 +153,12 @@ pub(crate) async fn check(
     let applied = convert::applied(call.node.replica.applied_index());
     let changes = request.changes.unwrap_or_default();
     let plan = call.node.replica.read(|index| Plan::new(index, &changes))?;
-    let denied = contained::denied(call, &plan.entries)?;
+
+    let mut denied = contained::denied(call, &plan.entries)?;
+    if plan.conflicts.is_empty() && plan.errors.is_empty() {
+        denied.extend(path_guard::refusals(&call.node, trial_command(&plan))?);
+    }
+
     let errors = plan.conflicts.iter().chain(&plan.errors);
     Ok(CheckRoutesResponse {
         errors: errors.map(Into::into).collect(),
@@ -160,6 +166,23 @@ pub(crate) async fn check(
         new_devices: plan.enroll.into_keys().collect(),
         applied,
     })
+}
+
+/// The plan as far as it concerns enrolled devices. A new one is not declared life support.
+fn trial_command(plan: &Plan) -> Command {
+    let is_enrolled = |entry: &&ChangedEntry| !plan.enroll.contains_key(&entry.key.device_id);
+    let moves = plan.moves.iter().map(|(device_id, gateway)| MoveDevice {
+        device_id: device_id.clone(),
+        gateway: gateway.clone(),
+    });
+
+    Command::ChangeRoutes(Box::new(ChangeRoutes {
+        checked_revision: plan.revision,
+        entries: plan.entries.iter().filter(is_enrolled).cloned().collect(),
+        enroll: Vec::new(),
+        moves: moves.collect(),
+        by: String::new(),
+    }))
 }
 
 /// Serves EndOutdatedFlows. The audit log gets the name of each entry.

@@ -59,7 +59,8 @@ pub(super) async fn run(
     let before = &route_changes::lookup::list(client, None).await?;
     let mut plan = Plan::new(before, &columns, &sheet.rows);
     enforce::check_import(client, &mut plan, &arguments.critical, arguments.anyway).await?;
-    let new_devices = check(client, &mut plan, arguments.dry_run).await?;
+    let including = &arguments.critical.apply(client);
+    let new_devices = check(including, &mut plan, arguments.dry_run).await?;
     warn_of_numbers(&new_devices);
     let errors = errors(&plan);
     if errors.is_some() || arguments.dry_run {
@@ -77,7 +78,7 @@ pub(super) async fn run(
         changes: plan.changes(),
         unchanged: plan.unchanged(),
     };
-    let rollout = roll_out(&arguments.critical.apply(client), change, arguments.wait).await?;
+    let rollout = roll_out(including, change, arguments.wait).await?;
     let view = ImportView::new(&sheet, &plan, &new_devices, Some(&rollout));
     print(format, &view)?;
     Ok(rollout.check()?)
