@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod expired;
 mod hospital;
+mod local_orders;
 mod orders;
 mod state;
 mod traffic;

@@ -219,6 +219,14 @@ impl Hospital {
         serde_json::from_slice(&output.stdout).unwrap_or_default()
     }
 
+    /// Runs `ward gateway ORDER` on a gateway's host.
+    #[track_caller]
+    pub(super) fn order_locally(&self, gateway: &str, order: &str) {
+        let settings = path_text(&self.site.home(gateway).join("gateway.toml"));
+
+        self.succeed(&format!("gateway {order} --config {settings}"));
+    }
+
     /// Isolates a device, and waits until the order is complete.
     #[track_caller]
     pub(super) fn isolate(&self, device: &str) {

@@ -15,7 +15,7 @@ use super::hospital::{Hospital, MONITOR};
 pub(super) struct Routes {
     dicom: SocketAddr,
     udp: SocketAddr,
-    reverse: SocketAddr,
+    pub(super) reverse: SocketAddr,
 }
 
 /// One connection on each route.
