@@ -20,6 +20,11 @@ const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 fn each_command_is_a_step_or_has_a_reason_why_not() {
     let steps = Kind::all().filter(|kind| kind.is_command());
     let mut listed: Vec<_> = steps.map(|kind| kind.to_string()).collect();
+    listed.extend(
+        Kind::all()
+            .flat_map(Kind::host_commands)
+            .map(ToString::to_string),
+    );
     listed.extend(commands_with_reason());
 
     let mut unlisted = manual_pages();

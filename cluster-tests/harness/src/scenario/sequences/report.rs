@@ -202,6 +202,10 @@ pub(super) enum Symptom {
     PolicyStopsFlow,
     #[strum(serialize = "a revocation does not name the life support that it cuts off")]
     RevocationOmitsDevice,
+    #[strum(serialize = "a device passes a gateway at which it is isolated")]
+    LocalOrderIgnored,
+    #[strum(serialize = "a local order stops a device that it does not name")]
+    LocalOrderStopsOther,
     #[strum(serialize = "the status is good while the pair serves nothing")]
     StatusGood,
     #[strum(serialize = "a flow fails while a clone of a gateway runs")]

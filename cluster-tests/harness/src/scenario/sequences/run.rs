@@ -149,6 +149,8 @@ impl Sequence for TrafficSequence {
             violations.extend(self.care.check_policy(&self.world, &self.model, step)?);
         } else if step.kind == Kind::ReplaceGateway {
             violations.extend(Care::check_replacement(&mut self.world, &self.model)?);
+        } else if step.kind == Kind::IsolateLocally {
+            violations = self.care.check_local_order(&self.world, step)?;
         }
 
         let before = self.model.clone();

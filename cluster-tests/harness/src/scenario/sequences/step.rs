@@ -129,6 +129,9 @@ pub enum Kind {
     /// The single edge is revoked, and another host is enrolled under its id.
     #[strum(serialize = "replace-gateway")]
     ReplaceGateway,
+    /// Root isolates a device on the host of the core or of the single edge, and releases it.
+    #[strum(serialize = "isolate-locally")]
+    IsolateLocally,
     /// A step at the bed with a box.
     #[strum(serialize = "inline")]
     Inline(Action),
@@ -176,8 +179,18 @@ impl Kind {
                 | Self::CloneGateway
                 | Self::Forbid
                 | Self::ReplaceGateway
+                | Self::IsolateLocally
                 | Self::Inline(_)
         )
+    }
+
+    /// The commands of `ward` that it runs on a gateway's host.
+    pub fn host_commands(self) -> &'static [&'static str] {
+        if self == Self::IsolateLocally {
+            &["gateway isolate", "gateway release"]
+        } else {
+            &[]
+        }
     }
 
     pub fn is_inline(self) -> bool {

@@ -4,6 +4,7 @@
 mod clone;
 mod expected;
 mod inline;
+mod local_order;
 mod losses;
 mod outage;
 mod paths;

@@ -123,7 +123,7 @@ fn weight(kind: Kind) -> usize {
         Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => 1,
         Kind::DeviceAdd | Kind::DeviceRevoke | Kind::DeviceRetire => 1,
         Kind::SegmentRemove | Kind::SegmentAudit | Kind::CloneGateway => 1,
-        Kind::Forbid => 3,
+        Kind::Forbid | Kind::IsolateLocally => 3,
         Kind::ReplaceGateway => 1,
         Kind::Inline(action) => INLINE_FACTOR * inline_weight(action),
         Kind::Keys(KeyAction::Command(command)) => command_weight(command),
@@ -201,7 +201,12 @@ const PREREQUISITES: &[Kind] = &[
     Kind::Keys(KeyAction::Event(Event::Free)),
 ];
 
-const LATER_KINDS: [Kind; 3] = [Kind::CloneGateway, Kind::Forbid, Kind::ReplaceGateway];
+const LATER_KINDS: [Kind; 4] = [
+    Kind::CloneGateway,
+    Kind::Forbid,
+    Kind::ReplaceGateway,
+    Kind::IsolateLocally,
+];
 
 /// CI runs lower seeds for the steps that they draw, and one more kind would change all of those.
 const FIRST_SEED_WITH_LATER_KINDS: u64 = 15;

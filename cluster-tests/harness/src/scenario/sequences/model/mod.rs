@@ -112,7 +112,8 @@ impl Model {
             Kind::Address => self.change_address(step),
             Kind::ServiceAdd | Kind::ServiceEdit | Kind::ServiceRemove => {}
             Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage | Kind::CloneGateway => {}
-            Kind::Forbid | Kind::ReplaceGateway | Kind::Keys(_) | Kind::Access(_) => {}
+            Kind::Forbid | Kind::ReplaceGateway | Kind::IsolateLocally => {}
+            Kind::Keys(_) | Kind::Access(_) => {}
         }
 
         self.note_contained_addresses();

@@ -1,4 +1,4 @@
-//! Policies about flows, and the revocation and replacement of the single edge.
+//! Policies about flows, local orders, and the revocation and replacement of the single edge.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -34,6 +34,13 @@ impl World {
 
     pub(crate) fn remove_policy(&self) {
         self.run_as_operator(&format!("policy remove {POLICY}"));
+    }
+
+    /// Runs `ward gateway ORDER` with a gateway's settings.
+    pub(crate) fn order_locally(&self, gateway: &str, order: &str) {
+        let settings = self.path(&format!("{gateway}/gateway.toml"));
+
+        self.run_as_operator(&format!("gateway {order} --config {settings}"));
     }
 
     /// Returns the devices that the answer names.

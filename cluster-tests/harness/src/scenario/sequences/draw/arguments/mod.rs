@@ -70,9 +70,23 @@ impl<'a> Arguments<'a> {
             Kind::Outage => Some(self.outage()),
             Kind::CloneGateway | Kind::ReplaceGateway => Some(String::new()),
             Kind::Forbid => self.forbid(),
+            Kind::IsolateLocally => self.isolate_locally(),
             Kind::Inline(action) => self.inline(action),
             Kind::Keys(_) | Kind::Access(_) => None,
         }
+    }
+
+    fn isolate_locally(&mut self) -> Option<String> {
+        let (state, _) = self.route()?;
+
+        // At one member of the pair, the order would depend on which of them is master.
+        let is_at_edge = state.edge == Edge::Single && self.one_in(2);
+        let gateway = if is_at_edge {
+            state.edge.to_string()
+        } else {
+            CORE.to_owned()
+        };
+        Some(format!("{} {gateway}", state.device.id))
     }
 
     fn route_add(&mut self) -> Option<String> {
