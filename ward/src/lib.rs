@@ -104,6 +104,7 @@ mod reverse_routes;
 mod roles;
 mod rollout;
 mod route;
+mod route_delivery;
 mod runtime;
 mod screen;
 mod security_warnings;

@@ -96,7 +96,7 @@ const STATES: [(AnsiColor, &str); 3] = [
     (
         AnsiColor::Red,
         "fail,failed,failing,error,unhealthy,unreachable,refused,denied,isolated,contained,revoked,\
-         expired,overdue,critical,high,exploited,affected",
+         quiet,expired,overdue,critical,high,exploited,affected",
     ),
     (
         AnsiColor::Yellow,
@@ -105,7 +105,7 @@ const STATES: [(AnsiColor, &str); 3] = [
     ),
     (
         AnsiColor::Green,
-        "ok,healthy,applied,in force,complete,valid,installed,resolved",
+        "ok,healthy,applied,in force,delivering,complete,valid,installed,resolved",
     ),
 ];
 

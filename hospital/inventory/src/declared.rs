@@ -13,6 +13,7 @@ use kms_client::model::{
     Absence, Absences, CollectorEndpoint, Device, Document, EdgeGroups, EntryStatus,
     GatewayCondition, GatewayRole, GatewayStatus, KeyState, Route, Service, StoredReverseRoute,
 };
+use routes::delivery::DeliveryQuery;
 use routes::{FIREWALL_UNCONFIRMED, NO_FIREWALL_RULES};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,6 +21,7 @@ use serde::de::DeserializeOwned;
 use crate::field::{DeviceDocument, Fields, standard_criticality};
 use crate::notice::Notice;
 use crate::profile::Profiles;
+use crate::route_verdict::{self, RouteVerdicts};
 
 /// The cluster's half of a snapshot.
 #[derive(Debug, Clone, Default)]
@@ -36,6 +38,8 @@ pub struct Declared {
     pub gateways: Vec<Gateway>,
     /// Whether the cluster's backups work; `None` if its status could not be read.
     pub backups: Option<AreaVerdict>,
+    /// By device id: the notable verdicts on routes, and all of a device that is read alone.
+    pub route_verdicts: RouteVerdicts,
     /// Those that devices and routes may name in place of a gateway.
     pub groups: EdgeGroups,
     /// By fingerprint.
@@ -173,20 +177,20 @@ impl Declared {
         let read = futures::join!(
             devices,
             client.list_all_routes(only),
-            gateways_and_backups(client),
+            read_status(client, only),
             read_documents(client, DocumentKind::Class, None),
             Profiles::load(client),
             read_documents(client, DocumentKind::Device, only),
             read_documents(client, DocumentKind::Absence, only),
             collector
         );
-        let (devices, routes, gateways, classes, profiles, documents, absences, collector) = read;
+        let (devices, routes, status, classes, profiles, documents, absences, collector) = read;
         let mut notices = Notices::default();
         let routes =
             routes.map(|(list, reverse, groups)| (list.routes, list.services, reverse, groups));
         let lacks_routes = routes.is_err();
         let (routes, services, reverse_routes, groups) = notices.or_empty("routes", routes);
-        let (gateways, backups) = notices.or_empty("gateways", gateways);
+        let (gateways, backups, route_verdicts) = notices.or_empty("gateways", status);
         let registered = collector.as_ref().map(Option::is_some).ok();
         let mut declared = Self {
             devices: devices?,
@@ -199,6 +203,7 @@ impl Declared {
             groups,
             gateways,
             backups,
+            route_verdicts,
             classes: notices.bodies("classes", classes),
             profiles: notices.or_empty("models", profiles),
             documents: notices.bodies("contacts", documents),
@@ -241,6 +246,7 @@ impl Declared {
             collector: self.collector.clone(),
             notices: self.notices.clone(),
             backups: self.backups.clone(),
+            route_verdicts: entry(&self.route_verdicts, id),
             lacks_documents: self.lacks_documents,
             lacks_classes: self.lacks_classes,
             lacks_routes: self.lacks_routes,
@@ -293,10 +299,18 @@ async fn read_documents(
     }
 }
 
-async fn gateways_and_backups(
+/// The gateways, the verdict on backups, and those on routes.
+async fn read_status(
     client: &Client,
-) -> Result<(Vec<Gateway>, Option<AreaVerdict>), Error> {
-    let report = client.cluster_report().await?;
+    only: Option<&str>,
+) -> Result<(Vec<Gateway>, Option<AreaVerdict>, RouteVerdicts), Error> {
+    let query = DeliveryQuery {
+        all_routes: false,
+        devices: only.into_iter().map(str::to_owned).collect(),
+    };
+    let report = client.cluster_report_with_delivery(query).await?;
+    let verdicts = route_verdict::by_device(report.health.delivery(), sys::clock::wall_ms());
+
     let leases = report.gateways.into_iter();
     let mut conditions: BTreeMap<_, _> = leases
         .filter_map(|lease| Some((lease.gateway_id, lease.condition?)))
@@ -320,7 +334,7 @@ async fn gateways_and_backups(
             gateway.disabled_keys = Box::pin(disabled_keys(client)).await;
         }
     }
-    Ok((gateways, Some(report.health.backups())))
+    Ok((gateways, Some(report.health.backups()), verdicts))
 }
 
 /// Empty if the keys cannot be read: diagnoses then name the fault for all devices of the core.

@@ -57,6 +57,7 @@ impl Join<'_> {
         let document = self.declared.documents.get(&device.id);
         let absences = self.declared.absences(device).iter();
         let absences = absences.filter(|it| it.period_ms.end > self.now_ms);
+        let verdicts = self.declared.route_verdicts.get(&device.id);
         let mut row = Row {
             id: device.id.clone(),
             declared: self.declared.fields(device),
@@ -74,6 +75,7 @@ impl Join<'_> {
             peers,
             routes,
             reverse_routes: parts.reverse_routes.clone(),
+            route_verdicts: verdicts.cloned().unwrap_or_default(),
             ..Row::default()
         };
         crate::class::assign(&mut row, &self.declared.classes);
@@ -179,14 +181,15 @@ impl Join<'_> {
         let has_connected = observed.is_some_and(|it| it.last_seen_ms > 0);
         let is_silent = observed.is_some_and(|it| it.silent_since_ms > 0);
         let is_contained = device.containment.level >= ContainLevel::Restrict;
+        let has_fault = row.undelivered_routes().next().is_some();
         let states = [
             (device.is_retired(), State::Retired),
             (device.state == DeviceState::Revoked, State::Revoked),
             (is_contained, State::Contained),
             (row.refusal.is_some(), State::Refused),
             (row.absences.iter().any(is_absent), State::Absent),
-            (!self.is_observed, State::Enrolled),
-            (!has_connected, State::NeverSeen),
+            (!self.is_observed && !has_fault, State::Enrolled),
+            (!has_connected && !has_fault, State::NeverSeen),
             (is_silent, State::Silent),
         ];
         let first = states.into_iter().find(|(applies, _)| *applies);

@@ -18,6 +18,7 @@
 //! * Searching, filtering and sorting rows: `query.rs`
 //! * What needs attention: `attention.rs`
 //! * The sentences of `ward device diagnose`: `diagnose/`
+//! * The gateways' verdicts on whether its routes deliver: `route_verdict.rs`
 //! * Whether a route's audited rules can be enforced: `rule_audit.rs`
 //! * What stops when a device is contained: `impact.rs`
 //! * Planned absences: `edit.rs`
@@ -58,6 +59,7 @@ mod profile;
 mod protection;
 mod query;
 mod refusals;
+mod route_verdict;
 mod row;
 pub mod rule_audit;
 mod search;
@@ -87,6 +89,7 @@ pub use port_mode::{PortMode, release_warning};
 pub use profile::{Profile, Profiles};
 pub use query::{Query, Sort};
 pub use refusals::Refusals;
+pub use route_verdict::RouteVerdict;
 pub use row::{
     Cleared, Compared, LastMetre, Peer, Protection, Revisions, Row, RowReverseRoute, RowRoute,
     Source, State,

@@ -20,8 +20,6 @@ pub struct Refusals {
     by_listener: HashMap<String, HashMap<String, ByOwner>>,
     /// The latest one that a server has caused, by service.
     by_server: HashMap<String, v1::Event>,
-    /// The latest one for lack of a core, by edge and service.
-    by_tunnel: HashMap<String, HashMap<String, v1::Event>>,
     /// The latest rejection of a message, by service.
     rejections: HashMap<String, v1::Event>,
 }
@@ -56,7 +54,9 @@ impl Refusals {
                 continue;
             };
             if !event.device_id.is_empty() {
-                all.add_to_path(event, refused);
+                if is_of_server(refused) {
+                    all.by_server.insert(refused.service.clone(), event.clone());
+                }
                 let of_device = all.by_device.entry(event.device_id.clone());
                 of_device.or_default().push(event.clone());
             }
@@ -79,27 +79,9 @@ impl Refusals {
         all
     }
 
-    /// Keeps a refusal whose cause other devices would meet too.
-    fn add_to_path(&mut self, event: &v1::Event, refused: &v1::Refused) {
-        let by_service = if is_of_server(refused) {
-            &mut self.by_server
-        } else if refused.is(RefusalReason::CoreUnreachable) {
-            self.by_tunnel.entry(event.gateway.clone()).or_default()
-        } else {
-            return;
-        };
-        by_service.insert(refused.service.clone(), event.clone());
-    }
-
-    /// The latest refusal of any device that the path from `edge` to `service` has caused.
-    pub(crate) fn on_path(&self, edge: &str, service: &str) -> Option<&v1::Event> {
-        let indexes = self
-            .by_tunnel
-            .get(edge)
-            .into_iter()
-            .chain([&self.by_server]);
-        let events = indexes.filter_map(|by_service| by_service.get(service));
-        events.max_by_key(|event| event.time_ms)
+    /// The latest refusal of any device that this service or its server has caused.
+    pub(crate) fn by_server_of(&self, service: &str) -> Option<&v1::Event> {
+        self.by_server.get(service)
     }
 
     /// The latest rejection of any device's message.

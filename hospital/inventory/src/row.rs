@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::coverage::Coverage;
 use crate::field::{Field, Fields, criticality_rank, macs_in, normal_mac, same_model};
 use crate::profile::Profile;
+use crate::route_verdict::RouteVerdict;
 
 /// A device or an unknown host. Times are milliseconds since 1970-01-01 UTC, and 0 for never.
 /// Its texts were chosen by people and devices: escape them for display.
@@ -99,6 +100,9 @@ pub struct Row {
     /// The same for its reverse routes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reverse_routes: Vec<RowReverseRoute>,
+    /// Whether its routes deliver, the worst first. Lists have only the notable verdicts.
+    #[serde(skip)]
+    pub route_verdicts: Vec<RouteVerdict>,
     /// The refusal that keeps it from getting through.
     pub refusal: Option<Box<v1::Event>>,
     /// Its current and future planned absences, the earliest first.
@@ -167,7 +171,8 @@ pub enum Source {
 pub enum State {
     /// A gateway refuses its connections.
     Refused,
-    /// Its messages are refused, rejected or not answered, or its route, gateway or archive fails.
+    /// Its messages are refused, rejected or not answered, its route, gateway or archive fails,
+    /// or it is life support and quiet.
     Failing,
     /// It has always sent, and does not.
     Silent,
@@ -311,6 +316,11 @@ impl Row {
     #[must_use]
     pub fn is_in_service(&self) -> bool {
         !matches!(self.state, State::Unknown | State::Revoked | State::Retired)
+    }
+
+    /// Its routes in use that fail, or on which its life support is quiet.
+    pub fn undelivered_routes(&self) -> impl Iterator<Item = &RouteVerdict> {
+        self.route_verdicts.iter().filter(|it| it.is_fault)
     }
 
     /// Its state for programs, to which `new` was released as "first seen lately, no fault known".

@@ -32,6 +32,7 @@ mod console;
 mod contain;
 mod crypt;
 #[cfg(feature = "demo")]
+mod delivery;
 mod demo;
 mod destruction;
 mod devices;

@@ -3,13 +3,15 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
 /// A server on a port of its own; its threads end with the test's process.
 pub(crate) struct Server {
     pub(crate) address: SocketAddr,
     connections: Arc<AtomicUsize>,
+    is_stopped: Arc<AtomicBool>,
+    acceptor: thread::JoinHandle<()>,
 }
 
 impl Server {
@@ -32,7 +34,12 @@ impl Server {
 
     /// Answers each MLLP message with an acknowledgement.
     pub(crate) fn hl7() -> Self {
-        Self::run("127.0.0.1:0", |mut stream| {
+        Self::hl7_at("127.0.0.1:0")
+    }
+
+    /// The same at an address.
+    pub(crate) fn hl7_at(address: &str) -> Self {
+        Self::run(address, |mut stream| {
             while read_mllp(&mut stream).is_some() {
                 if stream.write_all(&mllp(ACKNOWLEDGEMENT)).is_err() {
                     return;
@@ -47,8 +54,14 @@ impl Server {
         let connections = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&connections);
         let serve = Arc::new(serve);
-        thread::spawn(move || {
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let must_stop = Arc::clone(&is_stopped);
+
+        let acceptor = thread::spawn(move || {
             for stream in listener.incoming() {
+                if must_stop.load(Ordering::SeqCst) {
+                    return;
+                }
                 counted.fetch_add(1, Ordering::SeqCst);
                 let serve = Arc::clone(&serve);
                 let stream = stream.unwrap();
@@ -58,7 +71,17 @@ impl Server {
         Self {
             address,
             connections,
+            is_stopped,
+            acceptor,
         }
+    }
+
+    /// Closes its port. Open connections stay.
+    pub(crate) fn stop(self) {
+        self.is_stopped.store(true, Ordering::SeqCst);
+        // Wakes the thread, unless another connection has done so.
+        drop(TcpStream::connect(self.address));
+        self.acceptor.join().unwrap();
     }
 
     /// How many connections came so far.

@@ -32,6 +32,9 @@ const TOTALS = /** @type {const} */ ([
   ["unknown", "seen on the network"],
 ]);
 
+/** @type {Record<string, string | undefined>} */
+const DELIVERY_TITLES = { bad: "Routes do not deliver", warning: "A spare does not work" };
+
 /** With more areas than this, the drawing lacks some, and all are listed below it. */
 const DRAWN_AREAS_MAX = 12;
 
@@ -85,7 +88,7 @@ function totals({ totals: counts, protections, status }) {
   );
   const states = TOTALS.map(([state, meaning]) => {
     const [label, shape, tone] = STATES[state];
-    const isKnown = status.is_observed || state === "contained";
+    const isKnown = status.is_observed || state === "contained" || counts[state] > 0;
     const href = devicesUrl(state === "unknown" ? { attention: state } : { state });
     return h(
       "a",
@@ -132,6 +135,7 @@ function share(counts) {
 function attention(data, approvals, cases) {
   const { attention: items, status, totals: counts, findings, failed_routes: failed } = data;
   const open = [
+    failingDelivery(data.delivery),
     failedRoutes(failed),
     cases,
     failingBackups(data.backups),
@@ -157,6 +161,22 @@ function attention(data, approvals, cases) {
   // A new installation has no backup yet, and still needs to be told how to begin.
   const firstSteps = items.length === 0 && counts.devices === 0 && noDevices();
   return card("Needs attention", "attention", open, groups, firstSteps);
+}
+
+/** @param {OverviewData["delivery"]} delivery */
+function failingDelivery(delivery) {
+  if (!delivery || ["good", "unused"].includes(delivery.state)) return null;
+
+  const title = DELIVERY_TITLES[delivery.state] ?? "Not known whether all routes deliver";
+  const link = h("a", { href: "#/system" }, "Show delivery");
+  const details = delivery.details.slice(0, EXPLAINED_ROWS_MAX);
+  const lines = details.map((it) => h("li", {}, h("p", {}, withCode(it))));
+  return h(
+    "div",
+    { class: `group ${delivery.state === "bad" ? "bad" : "warn"}`, "data-key": "delivery" },
+    h("header", {}, h("h3", {}, icon("alert"), title), link),
+    h("ul", {}, lines),
+  );
 }
 
 /** @param {OverviewData["backups"]} backups */

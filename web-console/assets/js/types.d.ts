@@ -189,6 +189,7 @@ interface Graph {
 interface OverviewData {
   failed_routes: SystemItem[];
   backups: { state: "good" | "warning" | "unknown" | "bad"; details: string[] } | null;
+  delivery: { state: "unused" | "good" | "warning" | "unknown" | "bad"; details: string[] } | null;
   findings: collector.FindingTotals | null;
   status: Status;
   totals: Counts;

@@ -70,7 +70,7 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
 
     let mut system = match report {
         Ok(Ok((report, review))) => System {
-            routes: routes(&current.declared),
+            routes: with_delivery(routes(&current.declared), &report.health),
             warnings: Some(review.warnings),
             versions: versions(&report.health, collector.as_ref()),
             ..System::assessed(&report.health)
@@ -86,7 +86,7 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
 }
 
 impl System {
-    /// Puts each verdict into its section.
+    /// Puts each verdict into its section, except those of [`with_delivery`].
     fn assessed(health: &Health) -> Self {
         let mut system = Self::default();
         for (subject, verdict) in health.verdicts() {
@@ -96,7 +96,7 @@ impl System {
                 Subject::Deletions => (&mut system.nodes, "Deletions".to_owned()),
                 Subject::Group(id) | Subject::Gateway(id) => (&mut system.gateways, id.clone()),
                 Subject::Paths => (&mut system.gateways, "Life support".to_owned()),
-                Subject::Delivery(_) => (&mut system.gateways, "Delivery".to_owned()),
+                Subject::Delivery(_) => continue,
                 Subject::Disks(DiskOwner::Node(id)) => (&mut system.disks, format!("node-{id}")),
                 Subject::Disks(DiskOwner::Gateway(id)) => (&mut system.disks, id.clone()),
                 Subject::Backups => (&mut system.backups, String::new()),
@@ -218,6 +218,29 @@ fn routes(declared: &Declared) -> Vec<Item> {
     };
     items.truncate(SYSTEM_ITEMS_MAX);
     items.insert(0, whole);
+    items
+}
+
+/// Adds whether routes deliver and spares work. The worst lines come first.
+fn with_delivery(mut items: Vec<Item>, health: &Health) -> Vec<Item> {
+    const NAME: &str = "Delivery";
+
+    if health.delivery().is_none() {
+        let missing = "the node did not report it; upgrade the nodes";
+        items.push(Item::new(NAME, Label::Unknown, missing));
+    }
+
+    let verdicts = health.verdicts();
+    let verdicts = verdicts.filter(|(subject, _)| matches!(subject, Subject::Delivery(_)));
+    for (subject, verdict) in verdicts.take(SYSTEM_ITEMS_MAX) {
+        let mut item = Item::new(NAME, verdict.into(), text(subject, verdict));
+        if let Some(Problem::NotDelivered(route)) = verdict.problem() {
+            item.device = (!route.device.is_empty()).then(|| route.device.clone());
+        }
+        items.push(item);
+    }
+
+    items.sort_by_key(|item| item.state);
     items
 }
 

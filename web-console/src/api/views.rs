@@ -54,6 +54,8 @@ struct OverviewData<'a> {
     failed_routes: Vec<Item>,
     /// `None` if the cluster has not answered.
     backups: Option<&'a AreaVerdict>,
+    /// `None` if the cluster does not answer.
+    delivery: Option<AreaVerdict>,
 }
 
 #[derive(Serialize)]
@@ -110,6 +112,7 @@ pub(super) async fn overview(state: &State, session: &Session) -> Result<Respons
         findings: listed.response.totals.as_ref(),
         failed_routes: failed_routes(&current.declared),
         backups: current.declared.backups.as_ref(),
+        delivery: state.cache.cluster.delivery(),
     };
     page(state, &current, data)
 }

@@ -6,8 +6,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::status::Status;
 use kms_client::Client;
-use kms_client::health::{Health, Problem, Subject, Verdict};
+use kms_client::health::{Area, AreaVerdict, Health, Problem, Subject, Verdict};
 use kms_client::model::GatewayHealth;
+use routes::delivery::{DeliveryQuery, DeliveryState, RouteDelivery};
 use tokio::time::timeout;
 
 use crate::limits::CLUSTER_STATUS_WAIT;
@@ -21,6 +22,18 @@ struct Latest {
     notices: Vec<String>,
     /// `None` before the first answer.
     gateways: Option<Vec<GatewayState>>,
+    routes: Vec<RouteState>,
+    /// `None` while the cluster does not answer.
+    delivery: Option<AreaVerdict>,
+}
+
+/// What the inventory shows of the verdict on a route, without its durations.
+#[derive(PartialEq)]
+struct RouteState {
+    device: String,
+    service: String,
+    state: DeliveryState,
+    reason: String,
 }
 
 /// What the inventory shows of a gateway's health.
@@ -39,13 +52,20 @@ impl ClusterCache {
         self.latest().notices.clone()
     }
 
-    /// Requests the status. Returns whether the health of a gateway has changed.
+    /// Whether routes deliver and spares work.
+    pub(crate) fn delivery(&self) -> Option<AreaVerdict> {
+        self.latest().delivery.clone()
+    }
+
+    /// Requests the status. Returns whether the health of a gateway or a route has changed.
     pub(super) async fn read(&self, client: &Client) -> bool {
-        let answer = timeout(CLUSTER_STATUS_WAIT, Box::pin(client.cluster_report())).await;
+        let report = Box::pin(client.cluster_report_with_delivery(DeliveryQuery::default()));
+        let answer = timeout(CLUSTER_STATUS_WAIT, report).await;
         let mut latest = self.latest();
         let Ok(Ok(report)) = answer else {
             let notice = "the health of the cluster is not known; see `ward cluster status`";
             latest.notices = vec![notice.to_owned()];
+            latest.delivery = None;
             return false;
         };
 
@@ -57,14 +77,31 @@ impl ClusterCache {
             .map(|status| status.to_string())
             .collect();
 
+        latest.delivery = Some(health.area(Area::Delivery, |id| format!("node-{id}")));
+        let faults = health.delivery().into_iter().flat_map(|it| it.faults());
+        let routes: Vec<_> = faults.map(RouteState::from).collect();
+        let has_route_changed = latest.routes != routes;
+        latest.routes = routes;
+
         let state = |lease| GatewayState::new(health, lease);
         let gateways = report.gateways.iter().map(state).collect();
         let before = latest.gateways.replace(gateways);
-        before.is_some() && before != latest.gateways
+        before.is_some() && (has_route_changed || before != latest.gateways)
     }
 
     fn latest(&self) -> MutexGuard<'_, Latest> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl From<&RouteDelivery> for RouteState {
+    fn from(route: &RouteDelivery) -> Self {
+        Self {
+            device: route.device.clone(),
+            service: route.service.clone(),
+            state: route.state,
+            reason: route.reason.clone(),
+        }
     }
 }
 

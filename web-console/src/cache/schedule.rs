@@ -53,7 +53,10 @@ impl Schedule {
 /// Whether nothing is missing, or expected to change without an event of the watch.
 pub(super) fn is_settled(declared: &Declared) -> bool {
     let is_healthy = |gateway: &Gateway| !gateway.may_lack_lease() && gateway.faults.is_empty();
+    let mut verdicts = declared.route_verdicts.values().flatten();
+
     declared.notices.is_empty()
+        && !verdicts.any(|verdict| verdict.is_fault)
         && declared.gateways.iter().all(is_healthy)
         && are_routes_in_force(declared)
 }

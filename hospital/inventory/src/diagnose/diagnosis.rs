@@ -10,7 +10,7 @@ use super::advice::Advice;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Diagnosis {
     pub cause: Cause,
-    /// With the cause `refused`: the gateway's reason. Otherwise empty.
+    /// With the causes `refused` and `not_delivered`: the gateway's reason. Otherwise empty.
     pub reason: String,
     /// Why it does not get through, or that it does.
     pub why: String,
@@ -39,6 +39,10 @@ pub enum Cause {
     /// Its edge gateway serves no device, or no core gateway is left.
     GatewayFailed,
     Refused,
+    /// All recent attempts on one of its routes have failed.
+    NotDelivered,
+    /// It is life support, and has sent nothing for several of its usual pauses.
+    Quiet,
     /// It is absent as planned.
     Absent,
     NoRoute,

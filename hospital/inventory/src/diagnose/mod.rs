@@ -2,6 +2,7 @@
 
 mod advice;
 mod answers;
+mod delivery;
 mod diagnosis;
 mod direct;
 mod gateway_absence;
@@ -81,10 +82,11 @@ impl Diagnoser<'_> {
             })
             .or_else(|| route_removed(row, &removed).filter(|_| exchanges.is_empty()))
             .or_else(|| refusal::own(row, self.refusals.of_device(row), now_ms))
-            .or_else(|| absent(row, now_ms).map(with_failure));
+            .or_else(|| absent(row, now_ms).map(with_failure))
+            .map(|found| self.with_verdicts(found, row));
         let diagnosis = found.unwrap_or_else(|| {
             let diagnosis = with_former_service(self.by_traffic(row, &exchanges), row, &removed);
-            let diagnosis = with_exposure(diagnosis, row);
+            let diagnosis = with_exposure(self.with_verdicts(diagnosis, row), row);
             let diagnosis = direct::with_paths(diagnosis, row);
             let events = self.refusals.of_device(row);
             let diagnosis = refusal::with_lost_datagrams(diagnosis, row, events, now_ms);
@@ -288,17 +290,7 @@ impl Diagnoser<'_> {
         let gateway = &row.gateway;
         let last_ms = row.observed.as_ref().map_or(0, |it| it.last_seen_ms);
         if !self.is_observed {
-            let routes = if row.routes.is_empty() {
-                "the cluster shows no route of it"
-            } else {
-                "its routes are in force"
-            };
-            return Diagnosis::unknown(
-                Cause::NotObserved,
-                format!("not known: {routes}, and no collector says what its gateway has seen."),
-                "Look at the gateway's log, or at its open connections (ward gateway flows \
-                 --config FILE, on its host).",
-            );
+            return delivery::without_collector(row);
         }
         let Some(diagnosis) = self.by_answers(exchanges) else {
             return never_seen(row);

@@ -1,7 +1,6 @@
 //! What became known of a conversation's gateways and server after its last answer. A device
 //! between two transmissions has not noticed their failure yet.
 
-use collector_api::refusal::RefusalReason;
 use common::time::age;
 use routes::{ADDRESS_LOST, ADDRESS_UNASSIGNED};
 
@@ -32,8 +31,7 @@ impl Path<'_> {
         if !own.status.is_good() {
             return own;
         }
-        let Some((fault, advice)) = self.fault_of_some_routes().or_else(|| self.later_refusal())
-        else {
+        let Some((fault, advice)) = self.lost_address().or_else(|| self.later_refusal()) else {
             return self.with_later_rejection(own);
         };
         let why = format!("not confirmed: {fault}. Before that, {}.", own.status);
@@ -60,14 +58,11 @@ impl Path<'_> {
         ))
     }
 
-    /// The cluster knows that something which routes share has failed at an edge, not for which.
-    fn fault_of_some_routes(&self) -> Option<(String, Advice)> {
+    /// No connection arrives at such an address, so no route has a failure to report.
+    fn lost_address(&self) -> Option<(String, Advice)> {
         let edge = &self.edge?.gateway;
         let (what, since) = edge.condition.faults.iter().find_map(|fault| {
             let what = match &*fault.reason {
-                reason if reason.parse() == Ok(RefusalReason::CoreUnreachable) => {
-                    "reaches no core gateway for"
-                }
                 ADDRESS_LOST => "has lost the address of",
                 ADDRESS_UNASSIGNED => "and the rest of its group lack the floating address of",
                 _ => return None,
@@ -105,7 +100,7 @@ impl Path<'_> {
             row, peer, now_ms, ..
         } = *self.exchange;
         let accepted_ms = self.accepted_ms()?;
-        let event = self.refusals.on_path(&row.gateway, &peer.name);
+        let event = self.refusals.by_server_of(&peer.name);
         let event = event.filter(|event| event.time_ms > accepted_ms)?;
         let (why, advice) = refusal::explain(row, self.exchange.route(), event.refused.as_ref()?);
         let other = &event.device_id;

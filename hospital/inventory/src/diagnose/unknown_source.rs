@@ -87,7 +87,12 @@ impl<'a> UnknownSource<'a> {
         };
         let lacks_cause = matches!(
             known.cause,
-            Cause::None | Cause::Unconfirmed | Cause::Idle | Cause::Silent | Cause::NeverSeen
+            Cause::None
+                | Cause::Unconfirmed
+                | Cause::Idle
+                | Cause::Silent
+                | Cause::Quiet
+                | Cause::NeverSeen
         );
         let is_recent = self.event.time_ms + DAY_MS > now_ms;
         let replacement = match self.owner {

@@ -13,3 +13,4 @@ mod past_ward;
 mod paths;
 mod rows;
 mod saved_lists;
+mod verdicts;

@@ -68,13 +68,8 @@ fn a_fault_of_the_edge_counts_as_far_as_it_can_concern_the_device() {
     for (is_ready, reason, effect, state) in [
         (false, "CORE_UNREACHABLE", "not_served", State::Failing),
         (false, "NO_CERTIFICATE", "not_served", State::Failing),
-        (true, "CORE_UNREACHABLE", "not_served", State::Unconfirmed),
-        (
-            true,
-            "CORE_UNREACHABLE",
-            "partly_served",
-            State::Unconfirmed,
-        ),
+        // The verdicts say which routes that concerns.
+        (true, "CORE_UNREACHABLE", "partly_served", State::Active),
         (true, "ADDRESS_LOST", "not_served", State::Unconfirmed),
         (true, "NO_CERTIFICATE", "not_served", State::Active),
     ] {
@@ -86,7 +81,7 @@ fn a_fault_of_the_edge_counts_as_far_as_it_can_concern_the_device() {
 }
 
 #[test]
-fn a_later_refusal_of_another_device_counts_if_the_path_has_caused_it() {
+fn a_later_refusal_of_another_device_counts_if_the_server_has_caused_it() {
     let mut events = [refusal(1, "ct-1", RefusalReason::UpstreamRefused)];
     check(&site(), &events, State::Unconfirmed, "ct-1 was refused");
     events[0].time_ms -= 9_000;
@@ -102,12 +97,6 @@ fn a_later_refusal_of_another_device_counts_if_the_path_has_caused_it() {
         (
             RefusalReason::CoreUnreachable,
             "edge-1",
-            "lab",
-            State::Unconfirmed,
-        ),
-        (
-            RefusalReason::CoreUnreachable,
-            "edge-2",
             "lab",
             State::Active,
         ),

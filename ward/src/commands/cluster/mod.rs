@@ -5,6 +5,7 @@ pub(crate) mod backups;
 pub(crate) mod check;
 mod collector_report;
 pub(crate) mod confirm_time;
+mod delivery;
 mod disks;
 mod failed_routes;
 mod groups;

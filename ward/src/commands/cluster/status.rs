@@ -15,6 +15,7 @@ use net::identity::{NodeId, Role};
 use serde::Serialize;
 
 use super::check::{CheckArguments, CheckView};
+use super::delivery::DeliverySummary;
 use super::groups::{self, GroupView};
 use super::{backups, disks, failed_routes, health, versions};
 use crate::arguments::GlobalOptions;
@@ -102,6 +103,9 @@ struct StatusView {
     /// routes cannot be read.
     #[serde(skip_serializing_if = "Option::is_none")]
     route_status: Option<Status>,
+    /// Whether routes deliver and spares work. Null from an older node, and for an identity that
+    /// may not know it.
+    delivery: Option<DeliverySummary>,
     /// Whether the nodes can unseal without people. Null from an older node, and for others than
     /// operators.
     seal_status: Option<Status>,
@@ -238,6 +242,7 @@ impl StatusView {
             disk_status: disks::status(health, name_of),
             disk_text: disks::text(health, name_of),
             route_status: status_of(Subject::Paths),
+            delivery: DeliverySummary::of(health),
             check: None,
             seal_status: report.seal_status.and(status_of(Subject::AutomaticSeals)),
             generation_status: status_of(Subject::Generation),
@@ -371,6 +376,14 @@ impl StatusView {
         self.gateways.iter().map(lines).collect()
     }
 
+    /// A line for routes that are not applied, and one for each problem of delivery.
+    fn routes(&self) -> String {
+        let applied = self.route_status.iter().map(|it| line("routes", it));
+        let delivery = self.delivery.iter();
+        let delivery = delivery.map(|it| it.text(|status| line("delivery", status)));
+        applied.chain(delivery).collect()
+    }
+
     /// A line for the seals, and one for each thing that is sealed.
     fn seals(&self) -> String {
         let mut text = String::new();
@@ -446,7 +459,7 @@ impl Output for StatusView {
             summary += &line("gateways", &self.gateway_status);
         }
         summary += &self.local_orders();
-        summary.extend(self.route_status.iter().map(|it| line("routes", it)));
+        summary += &self.routes();
         let format = self.upgrade();
         let generation = match self.generation {
             1 => String::new(),

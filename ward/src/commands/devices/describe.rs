@@ -208,7 +208,13 @@ fn reverse_routes(row: &Row) -> String {
         let route = &reverse.route;
         let state = match (reverse.errors.first(), &reverse.pending[..]) {
             (Some((gateway, _)), _) => format!("failed at {gateway}"),
-            (None, []) => "in force".to_owned(),
+            (None, []) => match row
+                .undelivered_routes()
+                .find(|it| it.service == route.service)
+            {
+                Some(verdict) => format!("in force, but {}", verdict.state.as_str()),
+                None => "in force".to_owned(),
+            },
             (None, pending) => format!("pending at {}", pending.join(", ")),
         };
         let listen = route.listeners_text();

@@ -241,6 +241,16 @@ impl DeviceList<'_> {
         self.plain.as_ref()?.get(&plain_order_id(&row.id)).copied()
     }
 
+    /// Without a collector this table stands in for the other, and must not hide a fault.
+    fn declared_state(&self, row: &Row, device: &Device) -> &'static str {
+        let is_failing = matches!(row.state, State::Failing | State::Refused);
+        if is_failing && !self.snapshot.is_observed {
+            row.state.label()
+        } else {
+            state_text(device)
+        }
+    }
+
     fn declared_table(&self) -> Table {
         let lacks_kind = self.rows.iter().all(|row| row.kind.is_empty());
         let count = DECLARED_COLUMNS.len() - usize::from(lacks_kind);
@@ -251,7 +261,7 @@ impl DeviceList<'_> {
             };
             let cells = [
                 row.id.clone(),
-                state_text(device).to_owned(),
+                self.declared_state(row, device).to_owned(),
                 device.containment.level.to_string(),
                 match self.plain {
                     Some(_) => self.plain_until_ms(row).map(local).unwrap_or_default(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use common::status::Status;
 use common::time::rfc3339_or_unknown;
 use inventory::containment::{BYPASS_REMEDY, action, completion};
-use inventory::{Field, Fields, Row, State};
+use inventory::{Field, Fields, RouteVerdict, Row, State};
 use kms_client::model::{
     Absence, ContainLevel, Containment, ContainmentReport, Device, DeviceState, Inventory,
     PendingGateway,
@@ -191,6 +191,9 @@ struct ActivityView {
     absences: Vec<AbsenceView>,
     /// Null if nothing was observed, or the collector was not read.
     observed: Option<ObservedView>,
+    /// Its routes in use that fail or are quiet; absent without any. They need no collector.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    undelivered_routes: Vec<RouteVerdict>,
 }
 
 #[derive(Serialize)]
@@ -309,7 +312,11 @@ impl DeviceView {
     pub(super) fn with_observed(mut self, row: &Row, observed: Option<ObservedView>) -> Self {
         let absences = row.absences.iter().map(AbsenceView::from).collect();
         self.state_text = row.state.label();
-        self.activity = Some(ActivityView { absences, observed });
+        self.activity = Some(ActivityView {
+            absences,
+            observed,
+            undelivered_routes: row.undelivered_routes().cloned().collect(),
+        });
         self.with_document(&row.declared)
     }
 

@@ -16,12 +16,15 @@ use serde::ser::SerializeSeq;
 use serde::{Serialize, Serializer};
 use sys::terminal::visible_value;
 
+use super::delivery::Verdicts;
 use super::edit::RouteName;
 use super::status::{Shown, State, explain_pending, pending_at};
 use crate::error::{Failure, Reason};
 use crate::listing::{self, count_line, is_in_location};
 use crate::output::{Format, Output, print, print_note};
 use crate::rollout::warn_of_unconfirmed_rules;
+use crate::route_delivery::DeliveryView;
+use crate::screen;
 use crate::table_file::WriteArguments;
 use crate::text::Table;
 
@@ -77,15 +80,15 @@ pub(super) async fn list(
     let reverse = select_reverse(client, &stored, arguments).await?;
     explain_pending(client, &pending_at(&list.routes) | &pending_at(&reverse)).await;
     warn_of_unconfirmed_rules(client, &list).await;
-    let routes = routes
-        .into_iter()
-        .map(|it| RouteView::new(it, None))
-        .collect();
+
+    let verdicts = Verdicts::load(client, device).await;
     let table = RouteTable {
-        routes: Both { routes, reverse },
+        routes: Both::new(routes, &reverse, &verdicts, None),
         all: [list.routes.len(), stored.len()],
     };
-    print(format, &table)
+    print(format, &table)?;
+    verdicts.note_faults(&list, &stored, arguments.service.as_deref());
+    Ok(())
 }
 
 /// Prints them as CSV that `import` reads, with the options that any of them has.
@@ -185,13 +188,8 @@ pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> R
             Err(error) => print_note(format_args!("without the results of audit mode: {error}")),
         }
     }
-    let views = routes
-        .into_iter()
-        .map(|it| RouteView::new(it, Some(&snapshot)));
-    let routes = Both {
-        routes: views.collect(),
-        reverse,
-    };
+    let verdicts = Verdicts::load(client, Some(&name.device)).await;
+    let routes = Both::new(routes, &reverse, &verdicts, Some(&snapshot));
     print(format, &Descriptions { routes, list })
 }
 
@@ -270,6 +268,7 @@ async fn devices_in(client: &Client, part: &str) -> Result<BTreeSet<String>, Fai
 struct RouteView<'a> {
     #[serde(flatten)]
     shown: Shown<'a, Route>,
+    delivery: DeliveryView,
     #[serde(skip_serializing_if = "Option::is_none")]
     allow_mode: Option<&'static str>,
     /// Only in `show`.
@@ -278,11 +277,12 @@ struct RouteView<'a> {
 }
 
 impl<'a> RouteView<'a> {
-    fn new(shown: Shown<'a, Route>, snapshot: Option<&Snapshot>) -> Self {
+    fn new(shown: Shown<'a, Route>, verdicts: &Verdicts, snapshot: Option<&Snapshot>) -> Self {
         let route = shown.entry;
         let snapshot = snapshot.filter(|_| route.is_audited() && route.rules().next().is_some());
         Self {
             shown,
+            delivery: verdicts.view(&route.device, &route.service),
             allow_mode: route.is_audited().then_some(AllowMode::Audit.as_str()),
             audit: snapshot.map(|snapshot| RuleAudit::of(route, snapshot)),
         }
@@ -294,7 +294,28 @@ type ReverseRoutes = Vec<(ReverseRoute, EntryStatus)>;
 /// The routes of both directions: one JSON array, with the reverse routes last.
 struct Both<'a> {
     routes: Vec<RouteView<'a>>,
-    reverse: ReverseRoutes,
+    reverse: Vec<ReverseView<'a>>,
+}
+
+impl<'a> Both<'a> {
+    fn new(
+        routes: Vec<Shown<'a, Route>>,
+        reverse: &'a [(ReverseRoute, EntryStatus)],
+        verdicts: &Verdicts,
+        snapshot: Option<&Snapshot>,
+    ) -> Self {
+        let view = |shown| RouteView::new(shown, verdicts, snapshot);
+        let reverse_view = |shown: Shown<'a, ReverseRoute>| ReverseView {
+            direction: "reverse",
+            delivery: verdicts.view(&shown.entry.device, &shown.entry.service),
+            shown,
+        };
+
+        Self {
+            routes: routes.into_iter().map(view).collect(),
+            reverse: reverse.iter().map(Shown::new).map(reverse_view).collect(),
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -302,6 +323,7 @@ struct ReverseView<'a> {
     direction: &'static str,
     #[serde(flatten)]
     shown: Shown<'a, ReverseRoute>,
+    delivery: DeliveryView,
 }
 
 impl Serialize for Both<'_> {
@@ -310,9 +332,8 @@ impl Serialize for Both<'_> {
         for route in &self.routes {
             array.serialize_element(route)?;
         }
-        for shown in self.reverse.iter().map(Shown::new) {
-            let direction = "reverse";
-            array.serialize_element(&ReverseView { direction, shown })?;
+        for route in &self.reverse {
+            array.serialize_element(route)?;
         }
         array.end()
     }
@@ -332,25 +353,29 @@ impl Output for RouteTable<'_> {
     fn text(&self) -> String {
         let Both { routes, reverse } = &self.routes;
         let [all, all_reverse] = self.all;
-        let mut table = Table::new(&[
-            "DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE", "STATE",
-        ]);
-        for RouteView { shown, .. } in routes {
+        let mut table =
+            table_with_state(&["DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE"]);
+        for view in routes {
+            let shown = &view.shown;
             let route = shown.entry;
             let mode = if route.is_audited() {
                 ", in audit mode"
             } else {
                 ""
             };
-            table.row([
+            let cells = [
                 route.device.clone(),
                 route.protocol.clone(),
                 route.edge.clone(),
                 route.listen.to_string(),
                 route.from.join(" "),
                 route.service.clone(),
-                shown.state() + mode,
-            ]);
+            ];
+            table.row(
+                cells
+                    .into_iter()
+                    .chain(state_cells(shown.state() + mode, &view.delivery)),
+            );
         }
         let text = table.text() + &count_line(routes.len(), all, "route");
         if reverse.is_empty() {
@@ -361,13 +386,27 @@ impl Output for RouteTable<'_> {
     }
 }
 
-fn reverse_table(routes: &[(ReverseRoute, EntryStatus)]) -> String {
-    let mut table = Table::new(&[
-        "DEVICE", "PROTOCOL", "EDGE", "TARGET", "LISTEN", "FROM", "SERVICE", "STATE",
+/// A pipe keeps the released columns.
+fn table_with_state(heading: &[&str]) -> Table {
+    let last: &[&str] = screen::choose(&["STATE", "DELIVERY"][..], &["STATE"]);
+    Table::new(&[heading, last].concat())
+}
+
+fn state_cells(state: String, delivery: &DeliveryView) -> Vec<String> {
+    if screen::get().is_some() {
+        vec![state, delivery.cell()]
+    } else {
+        vec![state + &delivery.suffix()]
+    }
+}
+
+fn reverse_table(routes: &[ReverseView<'_>]) -> String {
+    let mut table = table_with_state(&[
+        "DEVICE", "PROTOCOL", "EDGE", "TARGET", "LISTEN", "FROM", "SERVICE",
     ]);
-    for shown in routes.iter().map(Shown::new) {
-        let route = shown.entry;
-        table.row([
+    for view in routes {
+        let route = view.shown.entry;
+        let cells = [
             route.device.clone(),
             route.protocol.clone(),
             route.edge.clone(),
@@ -375,8 +414,12 @@ fn reverse_table(routes: &[(ReverseRoute, EntryStatus)]) -> String {
             route.listeners_text(),
             route.from.join(" "),
             route.service.clone(),
-            shown.state(),
-        ]);
+        ];
+        table.row(
+            cells
+                .into_iter()
+                .chain(state_cells(view.shown.state(), &view.delivery)),
+        );
     }
     table.text()
 }
@@ -398,9 +441,13 @@ impl Output for Descriptions<'_> {
             let service = lookup::service(self.list, &route.entry.service).ok();
             let upstream = service.map(|(it, _)| ("upstream", it.upstream.clone()));
             let audit = view.audit.as_ref().map(|it| ("audit", it.summary.clone()));
-            route.description(upstream.into_iter().chain(audit))
+            let delivery = ("delivery", view.delivery.description());
+            route.description(upstream.into_iter().chain(audit).chain([delivery]))
         });
-        let reverse = reverse.iter().map(|it| Shown::new(it).description(None));
+        let reverse = reverse.iter().map(|view| {
+            let delivery = ("delivery", view.delivery.description());
+            view.shown.description([delivery])
+        });
         texts.chain(reverse).collect::<Vec<_>>().join("\n")
     }
 }

@@ -1,7 +1,8 @@
 //! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
 mod boxes;
-pub(super) mod edit;
+pub(super) mod delivery;
+mod edit;
 mod enforce;
 mod import;
 mod list;
