@@ -30,7 +30,12 @@ TOLERATED = with_fault("DEVICE_NOT_FOUND")
 OFF: Table = {**TOLERATED, "heard_ms": 60_000}
 
 
-def status(conditions: Table) -> str:
+def no_spare(spare: str, gateway: str, reason: str = "CORE_UNREACHABLE") -> Table:
+    route = {"routes": 0, "device": "", "service": ""}
+    return {"gateway": gateway, "spare": spare, "reason": reason, **route}
+
+
+def status(conditions: Table, *spare_faults: Table) -> str:
     gateways = [
         {"id": "core-1", "role": "core"},
         {"id": "core-2", "role": "core"},
@@ -38,7 +43,8 @@ def status(conditions: Table) -> str:
         {"id": "icu-b", "role": "edge", "group": "icu-a"},
         {"id": "lab", "role": "edge"},
     ]
-    return json.dumps({"gateways": [{**it, **conditions.get(it["id"], WELL)} for it in gateways]})
+    reports = [{**it, **conditions.get(it["id"], WELL)} for it in gateways]
+    return json.dumps({"gateways": reports, "delivery": {"spare_faults": spare_faults}})
 
 
 def is_first(name: str, conditions: Table, has_address: bool = False) -> bool:
@@ -56,6 +62,36 @@ class Partners(unittest.TestCase):
                 self.assertIn(partner, partner_problem(status({partner: condition}), own, SITE))
             for condition in (WELL, TOLERATED):
                 self.assertEqual(partner_problem(status({partner: condition}), own, SITE), "")
+
+    def test_a_healthy_partner_that_is_no_spare_does_not_count(self) -> None:
+        for own, fault in (
+            ("core-1", no_spare("core-2", "lab")),
+            ("core-1", no_spare("core-2", "lab", "CORE_NOT_LISTED")),
+            ("icu-a", no_spare("icu-b", "icu-b", "UPSTREAM_UNREACHABLE")),
+        ):
+            answer = status({}, fault)
+            problem = partner_problem(answer, own, SITE)
+            self.assertIn(f"{fault['reason']} at {fault['gateway']}", problem)
+            self.assertTrue(problem.endswith(fault["gateway"]), problem)
+            self.assertEqual(partner_problem(answer, fault["spare"], SITE), "")
+
+            cluster = {**SITE, "cluster": json.loads(answer)}
+            self.assertTrue(goes_first(cluster, fault["spare"], {}))
+            self.assertFalse(goes_first(cluster, own, {}))
+
+    def test_only_a_fault_that_both_share_permits_a_restart(self) -> None:
+        for edge, is_refused in (("lab", False), ("icu-a", True)):
+            answer = status({}, no_spare("core-1", "lab"), no_spare("core-2", edge))
+            for core in GROUPS["cores"]:
+                self.assertEqual(bool(partner_problem(answer, core, SITE)), is_refused)
+
+    def test_a_release_without_verdicts_can_be_upgraded(self) -> None:
+        gateways = json.loads(status({}))["gateways"]
+        unreported = {"spare_faults": [], "unreported": GROUPS["cores"]}
+        parts: list[Table] = [{}, {"delivery": None}, {"delivery": unreported}]
+        for part in parts:
+            answer = json.dumps({"gateways": gateways, **part})
+            self.assertEqual(partner_problem(answer, "core-1", SITE), "")
 
     def test_a_single_edge_has_no_partner(self) -> None:
         answer = status({"icu-a": OFF, "icu-b": OFF, "core-1": OFF})

@@ -35,8 +35,8 @@ def goes_first(site: Table, name: str, found: Table) -> bool:
     if not partners:
         return False
 
-    own = _condition(gateways[name])
-    best = max(_condition(gateways[partner]) for partner in partners)
+    own = _rank(gateways[name])
+    best = max(_rank(gateways[partner]) for partner in partners)
     if own != best:
         return own < best
 
@@ -56,12 +56,22 @@ def partner_problem(answer: str, name: str, site: Table) -> str:
 
     # Only a gateway that runs and has a lease is restarted, whatever the cluster last heard.
     own = Condition.FAULTY if gateways[name]["faults"] else Condition.WELL
-    if any(_condition(gateways[partner]) >= own for partner in partners):
+    running = [partner for partner in partners if _condition(gateways[partner]) >= own]
+    losses = [_losses(gateways[name], gateways[partner]) for partner in running]
+    if not all(losses):
         return ""
 
+    faults = [fault for of_partner in losses for fault in of_partner]
+    causes = sorted({f"{fault['reason']} at {fault['gateway']}" for fault in faults})
+    detail = f" ({', '.join(causes)})" if causes else ""
+
+    # An edge that does not list a core is repaired at that edge.
+    reporters = {fault["gateway"] for fault in faults}
+    hosts = [it for it, host in site["hosts"].items() if it != name and host["id"] in reporters]
+    limit = ",".join(dict.fromkeys(["nodes", *partners, *hosts]))
     return (
-        f"{', '.join(partners)} cannot take over its devices: see `ward cluster status`. "
-        f"Repair that first, by hand or with --limit nodes,{','.join(partners)}"
+        f"{', '.join(partners)} cannot take over its devices{detail}: see `ward cluster status`. "
+        f"Repair that first, by hand or with --limit {limit}"
     )
 
 
@@ -81,6 +91,8 @@ def address_problems(answer: str, site: Table) -> list[str]:
 def _gateways(status: Table, site: Table) -> dict[str, Table]:
     """By host, the cores and edges of the inventory, with the faults that it does not tolerate."""
     reports = {gateway["id"]: gateway for gateway in status.get("gateways", [])}
+    # Nodes and gateways of 0.4.0 report none, and must not stop their own upgrade.
+    spare_faults = (status.get("delivery") or {}).get("spare_faults", [])
     gateways: dict[str, Table] = {}
 
     for name, host in site["hosts"].items():
@@ -96,6 +108,7 @@ def _gateways(status: Table, site: Table) -> dict[str, Table]:
             # One that starts or stops has a lease, and is neither healthy nor faulty.
             "runs": bool(report["healthy"] or (faults and has_lease)),
             "faults": faults - set(host["tolerated_faults"]),
+            "spare_faults": [fault for fault in spare_faults if fault["spare"] == report["id"]],
         }
 
     return gateways
@@ -113,6 +126,22 @@ def _condition(gateway: Table) -> Condition:
     if not gateway["runs"]:
         return Condition.OFF
     return Condition.FAULTY if gateway["faults"] else Condition.WELL
+
+
+def _rank(gateway: Table) -> tuple[Condition, bool]:
+    return _condition(gateway), not gateway["spare_faults"]
+
+
+def _losses(gateway: Table, partner: Table) -> list[Table]:
+    """Where the partner is no spare. A restart loses nothing where the gateway fails too."""
+    shared = {_scope(fault) for fault in gateway["spare_faults"]}
+    return [fault for fault in partner["spare_faults"] if _scope(fault) not in shared]
+
+
+def _scope(fault: Table) -> tuple[str, str, str, int]:
+    """Which traffic a spare's fault concerns. The members of a group report their own."""
+    edge = "" if fault["gateway"] == fault["spare"] else fault["gateway"]
+    return edge, fault["device"], fault["service"], fault["routes"]
 
 
 class FilterModule:
