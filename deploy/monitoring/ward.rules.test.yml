@@ -23,6 +23,12 @@ tests:
       - {series: 'ward_gateway_healthy{instance="bad"}', values: 0+0x120}
       - {series: 'ward_devices_without_gateway{instance="good"}', values: 0+0x120}
       - {series: 'ward_devices_without_gateway{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_routes_not_delivering{criticality="other",instance="good"}', values: 0+0x120}
+      - {series: 'ward_routes_not_delivering{criticality="other",instance="bad"}', values: 1+0x120}
+      - {series: 'ward_spare_faults{instance="good"}', values: 0+0x120}
+      - {series: 'ward_spare_faults{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_delivery_unreported_gateways{instance="good"}', values: 0+0x120}
+      - {series: 'ward_delivery_unreported_gateways{instance="bad"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="good"}', values: 1+0x120}
       - {series: 'ward_gateway_hosts{instance="bad"}', values: 2+0x120}
       - {series: 'ward_seals_healthy{instance="good"}', values: 1+0x120}
@@ -185,6 +191,9 @@ tests:
           - {labels: '{alertname="WardClusterUnhealthy",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayUnhealthy",instance="bad"}', value: 1}
           - {labels: '{alertname="WardDevicesWithoutGateway",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardRoutesNotDelivering",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardSpareNotWorking",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardDeliveryUnknown",instance="bad"}', value: 1}
           - {labels: '{alertname="WardGatewayCloned",instance="bad"}', value: 1}
           - {labels: '{alertname="WardSealDoesNotOpen",instance="bad"}', value: 1}
           - {labels: '{alertname="WardFormerClusterRuns",instance="bad"}', value: 1}
@@ -328,6 +337,35 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="WardCutOffUnknown",instance="bad"}', value: 1}
+
+  # Life support is cut off by a firewall or on its route, and each cause has its own advice.
+  - interval: 1m
+    input_series:
+      - {series: 'ward_collector_devices_cut_off{instance="collector"}', values: 1+0x5}
+      - {series: 'ward_routes_not_delivering{criticality="life-support",instance="bad"}', values: 1+0x5}
+      - {series: 'ward_routes_not_delivering{criticality="life-support",instance="good"}', values: 0+0x5}
+      - {series: 'ward_routes_not_delivering{criticality="other",instance="good"}', values: 1+0x5}
+    alert_rule_test:
+      - alertname: WardLifeSupportCutOff
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: collector}
+            exp_annotations:
+              summary: "Firewalls filter a device that may be life support: `ward finding list --rule cut-off`."
+          - exp_labels: {severity: critical, instance: bad, criticality: life-support}
+            exp_annotations:
+              summary: "A route of life support fails or is quiet: `ward cluster status` names it."
+
+  # Two voters tolerate no failure.
+  - interval: 1m
+    input_series:
+      - {series: 'ward_cluster_failure_tolerance{instance="two"}', values: 0+0x6}
+      - {series: 'ward_cluster_voters{instance="two"}', values: 2+0x6}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",instance!=""})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="WardClusterToleratesNoFailure",instance="two"}', value: 1}
 
   # An upgrade may take an hour.
   - interval: 1m

@@ -55,11 +55,12 @@ groups:
   - name: ward-nodes
     rules:
       - alert: WardClusterToleratesNoFailure
-        expr: ward_cluster_failure_tolerance < 1 and ward_cluster_voters >= 3
+        # One voter is a trial.
+        expr: ward_cluster_failure_tolerance < 1 and ward_cluster_voters >= 2
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "One more failure stops the KMS; `ward cluster status` names the node."
+          summary: "One more failure stops the KMS; `ward cluster status --check` says why."
       - alert: WardClusterUnhealthy
         expr: ward_cluster_healthy == 0
         for: 5m
@@ -78,6 +79,25 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The edge gateway of some devices is revoked or has never started; see `ward cluster status`."
+      - alert: WardRoutesNotDelivering
+        # Those of life support raise WardLifeSupportCutOff.
+        expr: ward_routes_not_delivering{criticality!="life-support"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "All recent attempts on some routes have failed; `ward cluster status` names them."
+      - alert: WardSpareNotWorking
+        expr: ward_spare_faults > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A core or a standby edge could not take over; `ward cluster status` names it."
+      - alert: WardDeliveryUnknown
+        expr: ward_delivery_unreported_gateways > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Gateways do not report whether their routes deliver; start or upgrade them."
       - alert: WardGatewayCloned
         expr: ward_gateway_hosts > 1
         labels: {severity: warning}
@@ -467,11 +487,19 @@ groups:
         annotations:
           summary: "Devices have a known exploited vulnerability without a decision: `ward finding list`."
       - alert: WardLifeSupportCutOff
-        expr: ward_collector_devices_cut_off > 0
+        # The second part comes from the nodes, and needs no collector.
+        expr: >-
+          ward_collector_devices_cut_off > 0
+          or ward_routes_not_delivering{criticality="life-support"} > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Firewalls filter a device that may be life support: `ward finding list --rule cut-off`."
+          summary: >-
+            {{ if $labels.criticality -}}
+            A route of life support fails or is quiet: `ward cluster status` names it.
+            {{- else -}}
+            Firewalls filter a device that may be life support: `ward finding list --rule cut-off`.
+            {{- end }}
       - alert: WardCutOffUnknown
         # Only NaN differs from itself.
         expr: ward_collector_devices_cut_off != ward_collector_devices_cut_off
