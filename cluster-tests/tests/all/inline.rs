@@ -192,9 +192,8 @@ fn the_power_fails_and_returns_before_the_kms(lab: &mut Lab) {
     assert!(!lab.is_bridged());
     lab.start("follow", "box", FOLLOW);
     lab.start("gateway", "box", GATEWAY);
-    lab.until("box", STATUS, "NO_LEASE");
     lab.assert_other_traffic_passes(MOVED, "booted");
-    lab.assert_unanswered();
+    lab.assert_all_served();
     lab.start("node", "server", NODE);
     lab.assert_all_served();
 }
