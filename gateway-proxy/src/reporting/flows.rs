@@ -26,6 +26,7 @@ use super::limits::{CONVERSATIONS_MAX, COUNTERS_PER_RECORD_MAX, HELD_BYTES_MAX};
 use super::observation::{ConversationKey, FlowCounters, Incident, LocalPeer, ObservedFlow};
 use super::results::News;
 use super::tallies::Tallies;
+use super::tls_start::TlsStart;
 
 #[derive(Default)]
 pub(super) struct Flows {
@@ -51,6 +52,7 @@ struct LiveFlow {
     peer: LocalPeer,
     /// Unknown for TLS that passes unchanged, until the server's hello.
     tls: Option<&'static str>,
+    tls_start: TlsStart,
     is_plaintext: bool,
     since: Instant,
     counters: Arc<FlowCounters>,
@@ -112,6 +114,7 @@ impl Flows {
             conversation,
             peer: flow.peer,
             tls,
+            tls_start: TlsStart::default(),
             is_plaintext: flow.is_plaintext,
             since: flow.since,
             counters: flow.counters,
@@ -140,11 +143,12 @@ impl Flows {
             return;
         };
         self.held_bytes -= flow.held_bytes();
-        let had_tls = flow.tls.is_some();
+        let former_tls = flow.tls;
+        flow.detect_tls(direction, bytes);
         if flow.read(direction, bytes, events) {
             self.changed.push(Rc::clone(&flow.conversation));
         }
-        if !had_tls && flow.tls.is_some() {
+        if flow.tls != former_tls {
             self.unlinked.push(number);
         }
         if self.held_bytes + flow.held_bytes() > HELD_BYTES_MAX {
@@ -276,6 +280,17 @@ impl Flows {
 }
 
 impl LiveFlow {
+    /// Notes a client that speaks TLS on a plain route.
+    fn detect_tls(&mut self, direction: Direction, bytes: &[u8]) {
+        let key = &self.conversation.borrow().key;
+        let is_client = (direction == Direction::ToService) != key.is_reverse;
+        let is_plain = self.tls == Some(TlsVersion::Plaintext.as_str());
+
+        if is_client && is_plain && self.tls_start.read(bytes) {
+            self.tls = Some(TlsVersion::Undecrypted.as_str());
+        }
+    }
+
     /// Returns whether its conversation has news.
     fn read(&mut self, direction: Direction, bytes: &[u8], events: &mut Events) -> bool {
         let mut conversation = self.conversation.borrow_mut();
@@ -409,6 +424,43 @@ fn tally(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_client_that_begins_with_tls_is_reported_on_every_plain_protocol() {
+        use Protocol::{Astm, Dicom, Hl7, Http, Mqtt, Tcp};
+
+        for protocol in [Astm, Dicom, Hl7, Http, Mqtt, Tcp] {
+            let mut flows = Flows::default();
+            let mut events = Events::new();
+            let counters = Arc::new(FlowCounters::default());
+            counters.is_accepted.store(true, Ordering::Relaxed);
+            let flow = ObservedFlow {
+                conversation: ConversationKey {
+                    device: "ct-1".parse().unwrap(),
+                    service: "images".parse().unwrap(),
+                    protocol,
+                    is_reverse: true,
+                },
+                peer: LocalPeer::ListeningDevice(None),
+                tls: None,
+                is_plaintext: false,
+                since: events.now,
+                counters: Arc::clone(&counters),
+                bytes_before: None,
+            };
+            flows.open(flow, &mut events);
+            flows.log_news(&mut events);
+
+            let hello = [22, 3, 1, 2, 0, 1];
+            flows.read(counters.number, Direction::ToDevice, &hello, &mut events);
+            flows.log_news(&mut events);
+
+            let Some(Event::Conversation(seen)) = &events.records.last().unwrap().event else {
+                panic!("no conversation");
+            };
+            assert_eq!(seen.tls, "undecrypted TLS", "{protocol:?}");
+        }
+    }
 
     #[test]
     fn the_target_of_a_poll_is_an_address_only_after_an_answer() {

@@ -32,6 +32,7 @@ mod shared;
 mod spool;
 mod state;
 mod tallies;
+mod tls_start;
 
 use std::io;
 use std::sync::atomic::Ordering;

@@ -19,6 +19,9 @@ pub enum TlsVersion {
     Tls12,
     #[strum(serialize = "TLS 1.3")]
     Tls13,
+    /// The client has begun a handshake on a route that is not set up for TLS. It may have failed.
+    #[strum(serialize = "undecrypted TLS")]
+    Undecrypted,
 }
 
 impl TlsVersion {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use collector_api::tls::TlsVersion;
 use collector_api::v1;
 use common::status::Status;
 use common::text::counted_ungrouped;
@@ -25,7 +26,8 @@ pub(super) struct Exchange<'a> {
 impl Exchange<'_> {
     pub(super) fn diagnose(&self) -> Diagnosis {
         let known = self.conversation.answers.as_ref().and_then(|answers| {
-            self.rejected(answers)
+            self.unexpected_tls(answers)
+                .or_else(|| self.rejected(answers))
                 .or_else(|| self.unanswered(answers))
                 .or_else(|| self.accepted(answers))
         });
@@ -58,6 +60,35 @@ impl Exchange<'_> {
         pause.is_some_and(|(pause, usual)| {
             pause <= 2 * usual + Duration::from_millis(REPORT_DELAY_MS)
         })
+    }
+
+    /// The latest connection began with TLS, where its route expects the bare protocol.
+    fn unexpected_tls(&self, answers: &v1::Answers) -> Option<Diagnosis> {
+        let Peer { name, protocol, .. } = self.peer;
+        let is_latest = self.conversation.device_tls == TlsVersion::Undecrypted.as_str()
+            && answers.accepted_ms <= answers.opened_ms;
+        if !is_latest || self.idle().is_some() {
+            return None;
+        }
+
+        let why = format!(
+            "its latest connection with {name} began with a TLS handshake, but its {protocol} \
+             route is not set up for TLS"
+        );
+        let advice = "Switch TLS off at the sender. Or set the route up for it: see \"Devices and \
+                      servers that speak TLS\" in docs/devices/network.md.";
+
+        let is_unanswered = answers.closed && answers.received_ms < answers.opened_ms;
+        let is_rejected = answers.rejecting && answers.rejected_ms >= answers.opened_ms;
+        if is_unanswered || is_rejected {
+            let why = format!("{why}, and {} did not accept it.", self.receiver());
+            return Some(Diagnosis::bad(Cause::Unanswered, why, advice));
+        }
+
+        // The server may speak TLS too.
+        let why = format!("not confirmed: {why}, so Ward cannot read the answers.");
+        let advice = format!("Check at the server that the data arrives. If not: {advice}");
+        Some(Diagnosis::unknown(Cause::Unconfirmed, why, advice))
     }
 
     fn rejected(&self, answers: &v1::Answers) -> Option<Diagnosis> {
@@ -170,9 +201,18 @@ impl Exchange<'_> {
                 rounded(age)
             ));
         }
-        let mut kinds = self.conversation.message_kinds.iter();
-        let kind =
-            kinds.find(|kind| answers.delivered_ms == 0 && DELIVERIES.contains(&kind.as_str()))?;
+
+        // Kinds are those of both directions, and the server answers a C-GET with C-STOREs. One of
+        // the device's own would have been answered, or would still wait.
+        let kinds = &self.conversation.message_kinds;
+        let is_retrieving = kinds.iter().any(|kind| kind == "C-GET")
+            && answers.waiting_since_ms == 0
+            && (!answers.rejecting || answers.rejects_only_probes);
+        if answers.delivered_ms > 0 || is_retrieving {
+            return None;
+        }
+
+        let kind = kinds.iter().find(|it| DELIVERIES.contains(&it.as_str()))?;
         Some(format!("No {kind} was seen to be accepted."))
     }
 

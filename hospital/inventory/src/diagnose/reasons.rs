@@ -33,8 +33,8 @@ impl MessageRemedy {
         match self {
             Self::Allow => allow.clone(),
             Self::CorrectDevice => Advice::from(
-                "No rule can allow malformed or oversized input: correct the device's settings, or \
-                 put its route in audit mode.",
+                "No rule can allow malformed or oversized input, such as TLS on a plain route: \
+                 correct the device's settings, or put its route in audit mode.",
             ),
             Self::ReadLog => "The gateway could not check a message: look at its log.".into(),
         }

@@ -11,6 +11,7 @@ mod meanings;
 mod models;
 mod past_ward;
 mod paths;
+mod protocols;
 mod rows;
 mod saved_lists;
 mod verdicts;

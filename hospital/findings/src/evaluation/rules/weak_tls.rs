@@ -14,7 +14,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
             TlsVersion::Plaintext => (peer.protocol == "tls").then_some((Severity::High, "no TLS")),
             TlsVersion::Ssl3 => Some((Severity::High, tls.as_str())),
             TlsVersion::Tls10 | TlsVersion::Tls11 => Some((Severity::Medium, tls.as_str())),
-            TlsVersion::Tls12 | TlsVersion::Tls13 => None,
+            TlsVersion::Tls12 | TlsVersion::Tls13 | TlsVersion::Undecrypted => None,
         })?;
         let why = format!("{version} {}", direction(peer));
         Some(Detection {
