@@ -59,10 +59,16 @@ fn note(rules: &RuleSet, family: Family) -> String {
 
     let ip = family.nft;
     let flow = format!("{ip} saddr . meta l4proto . {ip} daddr . udp sport . udp dport");
-    set_rule(
+    let noted = set_rule(
         &format!("meta protocol {ip} {ip} saddr . udp sport"),
         &Vec::from_iter(servers),
         &format!("update @answers_{ip} {{ {flow} counter }} counter name answers"),
+    );
+
+    // Some kernels would take the payload of a later fragment for its ports.
+    format!(
+        "        meta protocol {ip} {} accept\n{noted}",
+        family.later_fragment
     )
 }
 

@@ -139,7 +139,28 @@ pub(super) fn table(id: &GatewayId) -> String {
 pub(super) fn marks(rules: &RuleSet, family: Family) -> String {
     let tcp = rules.only(Transport::Tcp);
     let streams = requests(&tcp, family).or_else(|| answers(&tcp, family));
-    streams.unwrap_or_default() + &datagrams(&rules.only(Transport::Udp), family)
+    let udp = rules.only(Transport::Udp);
+    let by_ports = streams.unwrap_or_default() + &datagrams(&udp, family);
+    if by_ports.is_empty() {
+        return by_ports;
+    }
+
+    later_fragments(&udp, family) + &by_ports
+}
+
+/// Decides on the fragments that have no ports, for which some kernels would take their payload.
+/// An edge marks all those of UDP between a route's hosts.
+fn later_fragments(udp: &RuleSet, family: Family) -> String {
+    let ip = family.nft;
+    let later = family.later_fragment;
+    let fields = format!("meta l4proto udp {later} {ip} saddr . {ip} daddr");
+    let marked = set_rule(
+        &fields,
+        &host_pairs(udp, family),
+        &format!("meta mark set {MARK}"),
+    );
+
+    format!("{marked}        {later} accept\n")
 }
 
 /// Marks what devices send to their servers.
@@ -204,8 +225,7 @@ fn answers(rules: &RuleSet, family: Family) -> Option<String> {
     })
 }
 
-/// Marks datagrams in either role, and at an edge all later fragments between the same hosts: only
-/// the first has the ports. Also marks ICMP errors about them, which quote their payload.
+/// Marks datagrams in either role, and ICMP errors about them, which quote their payload.
 fn datagrams(rules: &RuleSet, family: Family) -> String {
     let pairs = host_pairs(rules, family);
     let rules = rules.iter().filter(|rule| family.has(rule.devices.addr()));
@@ -219,7 +239,6 @@ fn datagrams(rules: &RuleSet, family: Family) -> String {
     let devices = rules.filter(|rule| rule.server.is_none());
     let devices: Vec<_> = devices.map(|rule| rule.devices.to_string()).collect();
     let ip = family.nft;
-    let later = family.later_fragment;
     let both = format!("{ip} saddr . {ip} daddr");
     let mark = format!("meta mark set {MARK}");
     let icmp = family.icmp;
@@ -234,11 +253,6 @@ fn datagrams(rules: &RuleSet, family: Family) -> String {
         (
             format!("{ip} saddr . udp dport . {ip} daddr"),
             flows.collect(),
-            "",
-        ),
-        (
-            format!("meta l4proto udp {later} {both}"),
-            pairs.clone(),
             "",
         ),
         // A device's error may arrive after the gateway's socket was closed.
@@ -353,7 +367,7 @@ pub(super) const FAMILIES: [Family; 2] = [
         later_fragment: "ip frag-off & 0x1fff != 0",
         last_fragment: "ip frag-off & 0x2000 == 0",
         fragment_id: "ip id",
-        errors: "icmp type { 3-5, 11, 12 }",
+        errors: "ip frag-off & 0x1fff == 0 icmp type { 3-5, 11, 12 }",
         quotes_udp: "@th,136,8 17",
     },
     Family {
@@ -448,6 +462,10 @@ listen = "127.0.0.1:7203"
             assert!(script.contains(part), "{part}: {script}");
         }
         assert!(!script.contains("tcp"), "{script}");
+
+        // Some kernels would take their payload for ports.
+        let (before_ports, _) = script.split_once("udp dport").unwrap();
+        assert!(before_ports.contains("0x1fff != 0 accept"), "{script}");
     }
 
     #[test]
