@@ -14,6 +14,7 @@ use std::time::Duration;
 
 pub use inherited::{BoundListener, InheritedListeners, Ports};
 pub use local::{LocalConnection, LocalOptions, LocalStream};
+use net::segment_size;
 use rustix::net::{RecvFlags, SendFlags, Shutdown};
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 use tokio::io::Interest;
@@ -91,6 +92,9 @@ fn prepare(socket: &Socket, address: SocketAddr, kind: SocketKind) -> io::Result
     if kind == SocketKind::Floating {
         bind_freely(socket, address)?;
     }
+    if kind == SocketKind::Tunnels {
+        segment_size::limit(socket, address.ip())?;
+    }
     let socket = SockRef::from(socket);
     if kind == SocketKind::Transparent {
         transparent::allow(&socket, address.is_ipv4())?;
@@ -102,6 +106,7 @@ pub async fn connect_tunnel(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = new_socket(address)?;
     let options = SockRef::from(&socket);
     set_options(&options, SocketKind::Tunnels)?;
+    segment_size::limit(&socket, address.ip())?;
     // This end can make another tunnel, and resume a flow there without loss.
     options.set_tcp_keepalive(&keepalive(TUNNEL_IDLE_TIMEOUT))?;
     socket.connect(address).await

@@ -12,6 +12,7 @@
 //! arrives came through the tunnel.
 
 mod answers;
+mod narrow_path;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

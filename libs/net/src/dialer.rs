@@ -12,6 +12,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::segment_size;
 use crate::tls::{ClassicalPeer, Handshakes, server_name};
 
 /// Connects to `address`, `host:port`, and does the handshake. The caller limits its time.
@@ -20,7 +21,9 @@ use crate::tls::{ClassicalPeer, Handshakes, server_name};
 /// Nothing answers there, or the handshake failed; then the error has the `rustls::Error` inside,
 /// or [`ClassicalPeer`].
 pub async fn connect(address: &str, config: Arc<ClientConfig>) -> io::Result<TlsStream<TcpStream>> {
-    handshake(sys::connect::tcp(address).await?, config).await
+    let addresses = resolve(address).await?;
+    let connect = async |address: SocketAddr| socket_for(address)?.connect(address).await;
+    handshake(sys::connect::first(addresses, connect).await?, config).await
 }
 
 /// As [`connect`], from an address of this host to `IP:port`.
@@ -33,12 +36,29 @@ pub async fn connect_from(
     config: Arc<ClientConfig>,
 ) -> io::Result<TlsStream<TcpStream>> {
     let address: SocketAddr = address.parse().map_err(io::Error::other)?;
-    let socket = match source {
-        IpAddr::V4(_) => TcpSocket::new_v4()?,
-        IpAddr::V6(_) => TcpSocket::new_v6()?,
-    };
+    let socket = socket_for(address)?;
     socket.bind(SocketAddr::new(source, 0))?;
     handshake(socket.connect(address).await?, config).await
+}
+
+async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
+    let parts = address.rsplit_once(':');
+    let parts = parts.and_then(|(host, port)| Some((host, port.parse().ok()?)));
+
+    match (address.parse(), parts) {
+        (Ok(address), _) => Ok(vec![address]),
+        (Err(_), Some((host, port))) => sys::connect::resolve(host, port).await,
+        (Err(error), None) => Err(io::Error::new(io::ErrorKind::InvalidInput, error)),
+    }
+}
+
+fn socket_for(peer: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = match peer {
+        SocketAddr::V4(_) => TcpSocket::new_v4()?,
+        SocketAddr::V6(_) => TcpSocket::new_v6()?,
+    };
+    segment_size::limit(&socket, peer.ip())?;
+    Ok(socket)
 }
 
 async fn handshake(tcp: TcpStream, config: Arc<ClientConfig>) -> io::Result<TlsStream<TcpStream>> {

@@ -25,6 +25,7 @@ pub mod limiter;
 pub mod listener;
 #[cfg(feature = "pages")]
 pub mod page_server;
+pub mod segment_size;
 #[doc(hidden)]
 pub mod testing;
 #[warn(missing_docs)]
