@@ -404,6 +404,7 @@ pub mod listener;
 mod local;
 pub(crate) mod peer_watch;
 pub mod proxy_protocol;
+pub(crate) mod return_path;
 #[cfg(test)]
 mod tests;
 pub mod tls;

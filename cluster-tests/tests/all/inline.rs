@@ -12,6 +12,7 @@ mod backstop;
 mod host;
 mod lab;
 mod moves;
+mod named_server;
 mod reverse;
 
 use std::fs;

@@ -13,6 +13,7 @@
 
 mod answers;
 mod narrow_path;
+mod two_cores;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -56,6 +57,7 @@ impl Family {
 
 struct Lab {
     family: Family,
+    authority: Authority,
     dir: tempfile::TempDir,
     /// Killed before the network goes.
     running: Vec<Child>,
@@ -91,6 +93,7 @@ impl Lab {
         network.cable("servers", &[("core", "10.3.0.1"), ("server", "10.3.0.7")]);
         let lab = Self {
             family,
+            authority: Authority::new("ward.test"),
             dir: tempfile::tempdir().expect("a temporary folder"),
             running: Vec::new(),
             network,
@@ -143,7 +146,7 @@ impl Lab {
     /// Everything that both gateways find on disk.
     fn configure(&self) {
         let family = self.family;
-        let authority = Authority::new("ward.test");
+        let authority = &self.authority;
         let server = family.with_port(3, 7, 2575);
         let tunnel = family.with_port(2, 2, 7200);
         let ops = "[ops]\nlisten = \"127.0.0.1:7203\"\n";
@@ -161,7 +164,7 @@ impl Lab {
                 family.ip(1, number)
             );
             let dir = self.home("edge").join("state/devices").join(device);
-            enrol(&authority, &dir, Role::Device, device);
+            enrol(authority, &dir, Role::Device, device);
         }
         let network = match family {
             Family::V4 => "10.1.0.0/24",
@@ -174,7 +177,7 @@ impl Lab {
         );
         for (id, settings) in [("edge", edge), ("core", core)] {
             let home = self.home(id);
-            enrol(&authority, &home, Role::Gateway, id);
+            enrol(authority, &home, Role::Gateway, id);
             let state = home.join("state");
             let home = home.display();
             let text = format!(

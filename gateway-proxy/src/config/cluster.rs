@@ -73,6 +73,17 @@ impl ClusterSettings {
         self.cores.iter()
     }
 
+    /// Whether a box can route IPv6 to itself, and to its device. Its bridge may not exist yet.
+    pub(super) fn has_ipv6_on_bridge(&self) -> bool {
+        let is_on = |interface: &str| {
+            let path = format!("/proc/sys/net/ipv6/conf/{interface}/disable_ipv6");
+            Some(std::fs::read_to_string(path).ok()?.trim() == "0")
+        };
+        let on_bridge = self.bridge.as_deref().and_then(is_on);
+
+        is_on("lo") == Some(true) && on_bridge.or_else(|| is_on("default")) == Some(true)
+    }
+
     /// Whether a route is transparent, by its profile or on a box.
     pub(crate) fn is_transparent(&self, route: &routes::Route) -> bool {
         let profile = route

@@ -15,11 +15,12 @@ mod reverse;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use common::ids::DeviceId;
 use net::address::HostPort;
 use protocols::protocol::Protocol;
 use routes::{EntryName, RouteTable};
@@ -71,6 +72,17 @@ pub struct RouteEntry {
     /// At an edge: its service's server is the route's own listener.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub loops: bool,
+    /// At a box, if its service names the server by a host name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<NamedServer>,
+}
+
+/// A host name, with the addresses at which a box intercepts it besides its route's `listen`.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+pub struct NamedServer {
+    pub host: String,
+    /// Present and former ones, the newest last.
+    pub addresses: Vec<IpAddr>,
 }
 
 /// What a gateway runs by.
@@ -80,6 +92,8 @@ pub(crate) struct Merged {
     pub(crate) in_force: Entries,
     /// Why the others are not.
     pub(crate) refusals: BTreeMap<EntryName, Refusal>,
+    /// The devices whose server has an address at which their box cannot listen.
+    pub(crate) unguarded: HashSet<DeviceId>,
 }
 
 /// What only the host can say of an entry. Each error says what to do.
@@ -112,6 +126,9 @@ impl Entries {
             RouteEntry {
                 cores: service.map(|it| it.cores.clone()).unwrap_or_default(),
                 loops: service.is_some_and(|it| it.upstream.parse() == Ok(route.listen)),
+                server: service
+                    .filter(|_| config.inline.is_some())
+                    .and_then(|it| NamedServer::of(it)),
                 route,
             }
         };
@@ -142,6 +159,18 @@ impl Entries {
     }
 }
 
+impl NamedServer {
+    fn of(service: &routes::Service) -> Option<Self> {
+        let upstream: HostPort = service.upstream.parse().ok()?;
+        let is_name = upstream.host().parse::<IpAddr>().is_err();
+
+        is_name.then(|| Self {
+            host: upstream.host().to_owned(),
+            addresses: Vec::new(),
+        })
+    }
+}
+
 /// Adds what can be applied of `requested` to the `file`. `before` is in force now.
 pub(crate) fn merge(
     file: &Config,
@@ -153,6 +182,7 @@ pub(crate) fn merge(
         config: file.clone(),
         in_force: Entries::default(),
         refusals: BTreeMap::new(),
+        unguarded: HashSet::new(),
     };
     let Some(bounds) = bounds else {
         let refusal = Refusal::out_of_bounds(no_bounds(&file.role));
@@ -166,6 +196,7 @@ pub(crate) fn merge(
         RoleConfig::Edge(config) => {
             let mut edge = edge::EdgeMerge::new(config, &file.cluster, bounds, host);
             in_force.routes = choose(routes, &requested.handovers, refusals, |it| edge.add(it));
+            merged.unguarded = edge.add_named_servers(&in_force.routes);
             edge.finish();
         }
         RoleConfig::Core(config) => {

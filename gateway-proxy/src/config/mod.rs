@@ -38,7 +38,7 @@ pub use filter::rules;
 pub use floating::check_floating;
 pub use inline::Inline;
 pub use load::{ConfigErrors, LoadedConfig};
-pub use merge::{CoresState, Entries, Handover, RouteEntry};
+pub use merge::{CoresState, Entries, Handover, NamedServer, RouteEntry};
 use net::address::HostPort;
 use net::identity::IdentityDir;
 use protocols::protocol::Protocol;

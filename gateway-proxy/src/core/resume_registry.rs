@@ -241,6 +241,7 @@ mod tests {
             destination: None,
             key: ResumeKey::random(),
             replay_kib: 0,
+            has_other_cores: false,
         }
     }
 

@@ -89,6 +89,7 @@ pub(super) async fn open_flow(
         destination,
         key: ResumeKey::random(),
         replay_kib: reverse.replay_kib,
+        has_other_cores: false,
     };
     let info = FlowInfo {
         flow: open.flow,

@@ -15,9 +15,11 @@ use crate::admission::refusal::RejectReason;
 use crate::config::{CoreConfig, Service};
 use crate::delivery::{HostContacts, ServerContact};
 use crate::drain::Drain;
+use crate::firewall::used_sources;
 use crate::flow::loops::LoopCheck;
 use crate::flow::serve::ConnectTarget;
 use crate::reporting::{self, Refusal};
+use crate::socket::return_path::ReturnPath;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::udp::SessionOptions;
 use crate::socket::{LocalOptions, proxy_protocol};
@@ -126,6 +128,7 @@ impl ResolvedService {
             device: device.clone(),
             service: self.service.name.clone(),
             max_delay_ms: self.service.max_delay_ms,
+            return_path: self.return_path(device, open),
             source: open.source.filter(|_| self.service.preserve_source),
             ends: vec![drain.clone(), self.sessions.clone()],
             contact: self.contact.clone(),
@@ -139,6 +142,17 @@ impl ResolvedService {
                     });
                 })
             },
+        })
+    }
+
+    /// What must be checked if the edge may have chosen a core that is not the server's router.
+    pub(super) fn return_path(&self, device: &DeviceId, open: &Open) -> Option<ReturnPath> {
+        let is_needed = self.service.preserve_source && open.has_other_cores;
+        let source = open.source.filter(|_| is_needed)?;
+
+        Some(ReturnPath {
+            device: source.ip(),
+            was_used: used_sources::was_used(device, &self.service),
         })
     }
 

@@ -20,7 +20,7 @@ use super::{CoreContext, device_of, probes, report, reverse};
 use crate::admission::refusal::{RejectReason, RejectedFlow};
 use crate::admission::{AdmittedFlow, FlowGuard};
 use crate::drain::Drain;
-use crate::firewall::used_sources;
+use crate::firewall::{spares, used_sources};
 use crate::flow::serve::{
     ConnectError, ConnectTarget, Connected, FinishedFlow, OpenedFlow, Recording, answer_rejected,
     connect_for_peer, reject, serve_opened,
@@ -293,13 +293,18 @@ async fn connect(
     let loop_check = loops::check(&info.device, &info.service, open.source);
     let target = || ConnectTarget {
         udp: service.session_options(&info.device, open, drain),
+        return_path: service.return_path(&info.device, open),
         ..service.target(open, shared.timeouts.upstream_connect, loop_check)
     };
 
     let report_failure = |failure| report::not_connected(&info.device, open, failure);
     let began = sys::clock::monotonic();
     let mut connected = connect_for_peer(target(), tunnel, guard, report_failure).await;
-    record_failure(service, &connected, began);
+
+    // Not being the server's router says nothing about the server.
+    if service.return_path(&info.device, open).is_none() {
+        record_failure(service, &connected, began);
+    }
 
     if let Err(ConnectError::Rejected(reason)) = connected
         && may_hold(reason, open.protocol)
@@ -337,6 +342,7 @@ async fn connect(
             && let Some(server) = server.peer_addr()
         {
             used_sources::add(&info.device, &service.service, source, server);
+            spares::note(&info.device, &info.service, opened.open.has_other_cores);
         }
     }
 

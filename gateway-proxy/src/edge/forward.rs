@@ -275,6 +275,7 @@ impl ForwardToCore {
             destination: connection.destination,
             key: ResumeKey::random(),
             replay_kib: self.route.replay_kib,
+            has_other_cores: self.route.cores.len() > 1,
         }
     }
 

@@ -127,6 +127,7 @@ fn request_of(route: &Route, tracker: &RouteTracker) -> Open {
         destination: None,
         key: ResumeKey::random(),
         replay_kib: route.replay_kib,
+        has_other_cores: false,
     }
 }
 

@@ -203,6 +203,7 @@ impl OfferedTunnel {
                 device: route.device.clone(),
                 service: route.service.clone(),
                 max_delay_ms: route.max_delay_ms,
+                return_path: None,
                 source: None,
                 ends,
                 contact: ServerContact::new(Arc::default(), (route.service.clone(), 0), true),

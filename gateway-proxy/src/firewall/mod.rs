@@ -8,6 +8,7 @@ mod gaps;
 mod loaded;
 mod required;
 mod rules;
+pub(crate) mod spares;
 mod stray_answers;
 pub mod used_sources;
 mod watched_file;
@@ -21,3 +22,6 @@ pub(crate) use required::{REMEDY, RequiredRules, RulesCheck, RulesFault};
 pub use rules::{Rule, RuleSet, Transport};
 pub use stray_answers::{StrayAnswer, StrayAnswers};
 pub use watched_file::WatchedFile;
+
+/// The TCP port (discard, RFC 863) at which a core probes whether it is a server's router.
+pub const RETURN_PROBE_PORT: u16 = 9;

@@ -145,7 +145,20 @@ impl RequiredRules {
             RoleConfig::Edge(edge) => {
                 for route in edge.routes.iter().filter(|route| route.transparent) {
                     let name = route_name(&route.device, route.service.as_str());
-                    required.add(name, route.protocol, &route.from, Some(route.listen));
+                    required.add(
+                        name.clone(),
+                        route.protocol,
+                        &route.from,
+                        Some(route.listen),
+                    );
+
+                    // A server's name may have an address of a family that `from` lacks.
+                    let is_ipv4 = route.listen.is_ipv4();
+                    if route.is_on_box && route.from.iter().all(|it| it.addr().is_ipv4() != is_ipv4)
+                    {
+                        let rule = Rule::closed(Transport::of(route.protocol), route.listen);
+                        required.by_entry.entry(name).or_default().push(rule);
+                    }
                 }
 
                 // They have no rules of their own, and need the box's tables and bridge.

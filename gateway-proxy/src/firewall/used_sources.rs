@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use common::ids::{DeviceId, ServiceName};
 use serde::{Deserialize, Serialize};
@@ -106,6 +106,22 @@ pub(crate) fn add(device: &DeviceId, service: &Service, source: SocketAddr, serv
     }
 }
 
+/// Reads what former processes have used, for [`was_used`].
+pub(crate) fn load_former(state_dir: &Path) {
+    FORMER.get_or_init(|| UsedSources::load(state_dir));
+}
+
+/// Whether this core has connected to the service's present upstream for the device.
+pub(crate) fn was_used(device: &DeviceId, service: &Service) -> bool {
+    let key = key(device, &service.name);
+    let upstream = service.upstream.to_string();
+    let has = |all: &BTreeMap<String, UsedSource>| {
+        all.get(&key).is_some_and(|used| used.upstream == upstream)
+    };
+
+    has(&of_process()) || FORMER.get().is_some_and(|former| has(&former.0))
+}
+
 /// Notes a port at which the device only receives.
 pub(crate) fn add_port(device: &DeviceId, service: &ServiceName, source: SocketAddr) {
     if let Some(used) = of_process().get_mut(&key(device, service))
@@ -183,6 +199,7 @@ fn of_process() -> MutexGuard<'static, BTreeMap<String, UsedSource>> {
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+static FORMER: OnceLock<UsedSources> = OnceLock::new();
 static CHANGED: Notify = Notify::const_new();
 
 const SOURCES_MAX: usize = 2 * ROUTES_MAX;

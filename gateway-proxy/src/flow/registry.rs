@@ -373,6 +373,7 @@ mod tests {
             destination: None,
             key: ResumeKey::random(),
             replay_kib: 0,
+            has_other_cores: false,
         };
         FlowRecord::new(&info, &open, LocalPeer::ListeningDevice(None), Some("1.3"))
     }

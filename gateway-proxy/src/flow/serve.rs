@@ -23,6 +23,7 @@ use crate::flow::registry::{FlowRecord, log_flow};
 use crate::flow::{self, FlowEnd, FlowParts, FlowResult, LocalSide, TunnelReuse, TunnelSource};
 use crate::limits::TRACE_PORT_MIN;
 use crate::reporting::LocalPeer;
+use crate::socket::return_path::ReturnPath;
 use crate::socket::tls::service::ServiceTlsConnector;
 use crate::socket::udp::{Session, SessionOptions};
 use crate::socket::{self, LocalConnection, LocalOptions, ReadMode, tls};
@@ -287,6 +288,8 @@ pub(crate) struct ConnectTarget<'a> {
     pub(crate) bounds: Option<&'a Bounds>,
     /// The device's address, where the connection is to come from it; this host's own otherwise.
     pub(crate) source: Option<IpAddr>,
+    /// Given where the answers to that address might arrive at another core.
+    pub(crate) return_path: Option<ReturnPath>,
     /// That of a box, where the connection is for its device.
     pub(crate) bridge: Option<&'a str>,
     /// Sent before the flow's first byte.
@@ -312,6 +315,7 @@ impl<'a> ConnectTarget<'a> {
             address,
             bounds: None,
             source: None,
+            return_path: None,
             bridge: None,
             header: Vec::new(),
             tls: None,
@@ -445,22 +449,15 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
         addresses = within(bounds, target.address, addresses)?;
     }
     let connected = first(addresses, async |address| {
-        if let Some(bridge) = target.bridge {
-            return connect_to_device(target, bridge, address).await;
-        }
-        if let Some(options) = &target.udp {
-            return connect_udp(target, address, options).map(LocalConnection::udp);
-        }
-        if let LoopCheck::Trace(port) = target.loop_check {
-            match LocalConnection::connect_from_port(target.source, port, address).await {
-                // The trace begins again with the next connection.
-                Err(error) if is_port_taken(&error) => {}
-                connected => return connected,
+        let connecting = connect_one(target, address);
+        match target.return_path {
+            None => connecting.await,
+            // No handshake precedes the first datagram, and so its answer.
+            Some(path) if target.udp.is_some() => {
+                Box::pin(path.check(address.ip())).await?;
+                connecting.await
             }
-        }
-        match target.source {
-            None => LocalConnection::connect(address).await,
-            Some(source) => LocalConnection::connect_as(source, address).await,
+            Some(path) => Box::pin(path.await_connection(address.ip(), connecting)).await,
         }
     });
     let connected = connected.await;
@@ -472,6 +469,30 @@ async fn connect_any(target: &ConnectTarget<'_>) -> io::Result<LocalConnection> 
         }
     }
     connected
+}
+
+async fn connect_one(
+    target: &ConnectTarget<'_>,
+    address: SocketAddr,
+) -> io::Result<LocalConnection> {
+    if let Some(bridge) = target.bridge {
+        return connect_to_device(target, bridge, address).await;
+    }
+    if let Some(options) = &target.udp {
+        return connect_udp(target, address, options).map(LocalConnection::udp);
+    }
+
+    if let LoopCheck::Trace(port) = target.loop_check {
+        match LocalConnection::connect_from_port(target.source, port, address).await {
+            // The trace begins again with the next connection.
+            Err(error) if is_port_taken(&error) => {}
+            connected => return connected,
+        }
+    }
+    match target.source {
+        None => LocalConnection::connect(address).await,
+        Some(source) => LocalConnection::connect_as(source, address).await,
+    }
 }
 
 async fn connect_to_device(

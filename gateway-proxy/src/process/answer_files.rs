@@ -17,7 +17,7 @@ use tokio::task::spawn_blocking;
 use super::session_files;
 use crate::config::{Config, RoleConfig, Service};
 use crate::firewall::used_sources::{self, UsedSources};
-use crate::firewall::{StrayAnswer, StrayAnswers};
+use crate::firewall::{StrayAnswer, StrayAnswers, spares};
 use crate::limits::REFUSAL_LINES_MAX;
 use crate::reporting::{self, Refusal};
 use crate::telemetry;
@@ -36,6 +36,9 @@ impl AnswerFiles {
             is_core: matches!(config.role, RoleConfig::Core(_)),
             services: ArcSwap::default(),
         };
+        if files.is_core {
+            used_sources::load_former(&config.state_dir);
+        }
         files.serve(config);
         Arc::new(files)
     }
@@ -43,7 +46,9 @@ impl AnswerFiles {
     pub(super) fn serve(&self, config: &Config) {
         if let RoleConfig::Core(core) = &config.role {
             let services = core.services.iter().filter(|it| it.preserve_source);
-            self.services.store(Arc::new(services.cloned().collect()));
+            let services: Vec<_> = services.cloned().collect();
+            spares::retain(&services);
+            self.services.store(Arc::new(services));
         }
     }
 

@@ -41,7 +41,7 @@ use crate::admin::{Fault, TimeLeft};
 use crate::admission::{DeviceTable, Leave};
 use crate::config::Config;
 use crate::edge::{EdgeRoutes, Floating, UnservedReason};
-use crate::firewall::{RequiredRules, RulesCheck, RulesFault};
+use crate::firewall::{RequiredRules, RulesCheck, RulesFault, spares};
 use crate::limits::{HEALTH_INTERVAL, NAME_RETRY_INTERVAL};
 use crate::process::data_keys::KmsDataKeys;
 use crate::telemetry;
@@ -57,6 +57,8 @@ struct Shared {
     devices: ArcSwap<HashSet<DeviceId>>,
     /// The devices with a route of the cluster that cannot be applied here.
     unrouted: ArcSwap<HashSet<DeviceId>>,
+    /// Of a box: the devices whose server may have an address that it does not intercept.
+    unguarded: ArcSwap<HashSet<DeviceId>>,
     /// Whether a route table of the cluster was applied, which may be a saved one.
     has_route_table: AtomicBool,
     addresses: ArcSwap<ListenAddresses>,
@@ -107,6 +109,7 @@ impl Health {
             device_table,
             devices: ArcSwap::from_pointee(devices),
             unrouted: ArcSwap::default(),
+            unguarded: ArcSwap::default(),
             has_route_table: AtomicBool::new(false),
             addresses: ArcSwap::default(),
             lost_addresses: ArcSwap::default(),
@@ -155,6 +158,11 @@ impl Health {
             self.0.unrouted.store(Arc::new(devices));
             self.0.progress.changed.notify_one();
         }
+    }
+
+    /// These devices may reach a server past their box.
+    pub(crate) fn set_unguarded(&self, devices: HashSet<DeviceId>) {
+        self.0.unguarded.store(Arc::new(devices));
     }
 
     /// Returns when the condition has changed. For one task only.
@@ -243,7 +251,7 @@ impl Health {
         let required_rules = self.0.required_rules.load();
         let rules = required_rules.check();
         let rules_faults = rules.by_device();
-        let mut concerned = BTreeMap::new();
+        let mut concerned = self.risks_of_routes(&devices);
         for cause in self.host_faults(&rules) {
             concerned.insert(cause, devices.clone());
         }
@@ -314,6 +322,22 @@ impl Health {
             Some(UnservedReason::SomeCores) => Some(Cause::SomeCores),
             None => self.archive_lacks(device),
         }
+    }
+
+    /// The risks that a device has in addition to any fault.
+    fn risks_of_routes<'a>(&self, devices: &[&'a DeviceId]) -> BTreeMap<Cause, Vec<&'a DeviceId>> {
+        let risks = [
+            (Cause::NoSpare, Arc::new(spares::devices_without_spare())),
+            (Cause::UnguardedServer, self.0.unguarded.load_full()),
+        ];
+
+        let mut concerned = BTreeMap::<_, Vec<_>>::new();
+        for (cause, at_risk) in risks {
+            for &device in devices.iter().filter(|it| at_risk.contains(**it)) {
+                concerned.entry(cause).or_default().push(device);
+            }
+        }
+        concerned
     }
 
     /// The faults that concern all devices alike.

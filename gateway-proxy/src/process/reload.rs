@@ -120,6 +120,8 @@ impl GatewayProcess {
             }
             RouteEvent::Retry => self.routes.expire_replaced(file),
         }
+        self.routes.follow_server_names();
+
         // A successor has the listeners of now, and reads the saved routes. Should it fail, the
         // next retry applies the table.
         if self.state.is_stopping() || self.upgrade.is_in_progress() {

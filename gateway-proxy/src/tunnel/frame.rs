@@ -141,6 +141,8 @@ pub struct Open {
     pub key: ResumeKey,
     /// How much both sides buffer of what they send, until it is delivered; 0 for nothing.
     pub replay_kib: u16,
+    /// The edge may offer the route's flows to other cores too.
+    pub has_other_cores: bool,
 }
 
 /// The key of a flow: a peer that has it, and the device's certificate, may resume the flow on
@@ -237,6 +239,9 @@ pub(crate) mod kind {
 /// Flag of a PING that answers one.
 pub(crate) const FLAG_ANSWER: u8 = 1;
 
+/// Flag of an OPEN whose route has other cores too.
+pub(crate) const FLAG_OTHER_CORES: u8 = 1;
+
 /// Flag of an ACK of a stream that is not over.
 pub(crate) const FLAG_SO_FAR: u8 = 1;
 
@@ -294,7 +299,10 @@ fn write_body(control: &ControlFrame, out: &mut Vec<u8>) -> (u8, u8) {
     match control {
         ControlFrame::Open(open) => {
             write_open(open, out);
-            (kind::OPEN, 0)
+            (
+                kind::OPEN,
+                u8::from(open.has_other_cores) * FLAG_OTHER_CORES,
+            )
         }
         ControlFrame::OpenOk => (kind::OPEN_OK, 0),
         ControlFrame::OpenRejected { reason, retryable } => {
@@ -369,7 +377,10 @@ pub(crate) fn parse_body(kind: u8, flags: u8, body: &[u8]) -> Result<ControlFram
 
 fn read_body(kind: u8, flags: u8, body: &mut Reader<'_>) -> Option<ControlFrame> {
     Some(match kind {
-        kind::OPEN => ControlFrame::Open(read_open(body)?),
+        kind::OPEN => ControlFrame::Open(Open {
+            has_other_cores: flags & FLAG_OTHER_CORES != 0,
+            ..read_open(body)?
+        }),
         kind::OPEN_OK => ControlFrame::OpenOk,
         kind::OPEN_REJ => {
             let retryable = body.flag()?;
@@ -465,6 +476,7 @@ fn read_open(body: &mut Reader<'_>) -> Option<Open> {
         destination: body.address()?,
         key: ResumeKey::from_bytes(body.array()?),
         replay_kib: Some(u16::from_be_bytes(body.array()?)).filter(|it| *it <= REPLAY_KIB_MAX)?,
+        has_other_cores: false,
     })
 }
 

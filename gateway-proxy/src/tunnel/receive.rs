@@ -501,6 +501,7 @@ impl Header {
             return Err(FrameError::UnknownType(kind));
         }
         let known = match kind {
+            kind::OPEN => super::frame::FLAG_OTHER_CORES,
             kind::PING => FLAG_ANSWER,
             kind::ACK => FLAG_SO_FAR,
             kind::RESUME => FLAG_OVER,

@@ -20,6 +20,7 @@ fn new_open() -> Open {
         destination: None,
         key: ResumeKey::random(),
         replay_kib: 64,
+        has_other_cores: false,
     }
 }
 

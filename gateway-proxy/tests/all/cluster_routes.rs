@@ -60,6 +60,7 @@ fn save(site: &Site, id: &str, from: &str, services: Vec<Service>) {
         route,
         cores: Vec::new(),
         loops: false,
+        server: None,
     }];
     let requested = Entries {
         routes,

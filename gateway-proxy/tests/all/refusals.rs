@@ -360,6 +360,7 @@ async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, OpenResponse) 
         destination: None,
         key: ResumeKey::random(),
         replay_kib: 0,
+        has_other_cores: false,
     };
     tunnel.queue(number, &ControlFrame::Open(open)).unwrap();
     fill_until(tunnel, |tunnel| {

@@ -171,7 +171,7 @@ impl Site {
     }
 }
 
-fn socket(lab: &Lab, host: &str, (network, number): (u8, u8), port: u16) -> UdpSocket {
+pub(super) fn socket(lab: &Lab, host: &str, (network, number): (u8, u8), port: u16) -> UdpSocket {
     let address = lab.family.with_port(network, number, port);
     let socket = lab
         .network
@@ -183,12 +183,12 @@ fn socket(lab: &Lab, host: &str, (network, number): (u8, u8), port: u16) -> UdpS
     socket
 }
 
-fn address(socket: &UdpSocket) -> SocketAddr {
+pub(super) fn address(socket: &UdpSocket) -> SocketAddr {
     socket.local_addr().expect("it is bound")
 }
 
 /// Sends a short datagram, and one in fragments.
-fn send(sender: &UdpSocket, receiver: &UdpSocket) {
+pub(super) fn send(sender: &UdpSocket, receiver: &UdpSocket) {
     for length in LENGTHS {
         sender
             .send_to(&vec![7; length], address(receiver))
@@ -197,7 +197,7 @@ fn send(sender: &UdpSocket, receiver: &UdpSocket) {
 }
 
 /// Sends each of the two until it arrives. Returns the source that the receiver sees.
-fn pass(sender: &UdpSocket, receiver: &UdpSocket) -> SocketAddr {
+pub(super) fn pass(sender: &UdpSocket, receiver: &UdpSocket) -> SocketAddr {
     let what = format!("{} reaches {}", address(sender), address(receiver));
     let unique = format!("{:?}", sys::clock::boottime());
 
@@ -368,6 +368,6 @@ fn answers_of_ipv6_go_through_the_tunnel_or_nowhere() {
 const LENGTHS: [usize; 2] = [32, 4_000];
 
 /// Counts what comes over the backbone and is for another host.
-const COUNT: &str = "nft 'table inet test { counter plain { }; chain one { \
+pub(super) const COUNT: &str = "nft 'table inet test { counter plain { }; chain one { \
     type filter hook prerouting priority raw; \
     iifname backbone fib daddr type unicast counter name plain; }; }'";

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use common::ids::{DeviceId, ServiceName};
 use ipnet::IpNet;
+use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use super::{Host, Refusal, RouteEntry, route_version};
 use crate::config::{Bounds, ClusterSettings, EdgeConfig, Route};
@@ -77,6 +78,52 @@ impl<'a> EdgeMerge<'a> {
         }
         self.host
             .listen(listen, route.transparent, route.protocol)?;
+        self.push(route);
+        Ok(())
+    }
+
+    /// Lets a box's routes listen at all addresses of their servers too. This comes last, so that a
+    /// name server displaces no route. Returns the devices for which an address is left out.
+    pub(super) fn add_named_servers(&mut self, entries: &[RouteEntry]) -> HashSet<DeviceId> {
+        let mut unguarded = HashSet::new();
+
+        for entry in entries {
+            for address in entry.server.iter().flat_map(|server| &server.addresses) {
+                let listen = SocketAddr::new(*address, entry.route.listen.port());
+                if let Err(refusal) = self.add_listener(entry, listen) {
+                    log_left_out(listen, &refusal);
+                    unguarded.extend(entry.route.device.parse::<DeviceId>());
+                }
+            }
+        }
+        unguarded
+    }
+
+    fn add_listener(&mut self, entry: &RouteEntry, listen: SocketAddr) -> Result<(), Refusal> {
+        let written = routes::Route {
+            listen,
+            ..entry.route.clone()
+        };
+        let route = Route {
+            version: Some(route_version(&entry.route)),
+            ..self.settings.route(&written, &entry.cores)?
+        };
+
+        // A box's rules take all traffic to an address and port, whichever route listens there.
+        let is_taken = self.listeners.contains_key(&route.listener());
+        if is_taken && self.listener_conflict(&route).is_some() {
+            return Ok(());
+        }
+
+        self.bounds.permit(listen)?;
+        routes::check::canonical_listen(listen)?;
+
+        // The rules of all routes would fail with those of this address.
+        if listen.is_ipv6() && !self.settings.has_ipv6_on_bridge() {
+            return Err(Refusal::new("IPv6 is switched off on this box"));
+        }
+
+        self.host.listen(listen, true, route.protocol)?;
         self.push(route);
         Ok(())
     }
@@ -159,6 +206,14 @@ impl SharedListener {
         let found =
             neighbours.find(|(other, _)| other.contains(network) || network.contains(*other));
         found.map(|(_, at)| *at)
+    }
+}
+
+fn log_left_out(listen: SocketAddr, refusal: &Refusal) {
+    static LINES: Repeats<SocketAddr> = Repeats::new(1, REPEATED_LINE_PERIOD);
+    if let Some(Line { left_out }) = LINES.next(listen) {
+        tracing::warn!(%listen, error = refusal.message, left_out,
+            "an address of a server is not intercepted");
     }
 }
 

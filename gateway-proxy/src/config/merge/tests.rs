@@ -94,6 +94,7 @@ fn route(device: &str, port: u16, from: &str) -> RouteEntry {
         route,
         cores: Vec::new(),
         loops: false,
+        server: None,
     }
 }
 

@@ -354,7 +354,10 @@ fn more_relevant(former: Option<FlowResult>, report: FlowResult) -> FlowResult {
 /// Queues the OPEN of the tunnel's next flow.
 fn begin(tunnel: &mut Tunnel, open: &Open) -> Result<FlowNumber, TunnelError> {
     let number = tunnel.inbox.begin().ok_or(TunnelError::Ended)?;
-    tunnel.queue(number, &ControlFrame::Open(open.clone()))?;
+    let mut open = open.clone();
+    // A core before `ward/1.2` would end the tunnel at this flag.
+    open.has_other_cores &= tunnel.knows_outcome();
+    tunnel.queue(number, &ControlFrame::Open(open))?;
     Ok(number)
 }
 

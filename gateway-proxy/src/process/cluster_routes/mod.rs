@@ -12,14 +12,16 @@ mod host;
 mod lookups;
 mod outdated;
 mod report;
+mod server_names;
 mod settings;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use common::generation::Generation;
+use common::ids::DeviceId;
 use kms_client::model::GatewaySettings;
 use routes::{EntryError, EntryName, ReverseRoute, RouteProgress, RouteUpdate};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -30,13 +32,14 @@ use self::handover::Handovers;
 use self::host::{HostChecks, UsableTls};
 use self::lookups::{FoundAddresses, Lookups};
 pub(super) use self::report::{Outcome, report_loop};
+use self::server_names::ServerNames;
 pub(super) use self::settings::settings_loop;
 use super::health::Health;
 use super::listeners::NewListeners;
 use crate::admission::DeviceTable;
 use crate::config::merge::{Entries, Merged, merge};
 use crate::config::{Bounds, Config, CoresState, OwnAddress, Refusal, SavedRoutes};
-use crate::firewall::RequiredRules;
+use crate::firewall::{RequiredRules, spares};
 use crate::socket::InheritedListeners;
 use crate::{telemetry, undone};
 
@@ -72,6 +75,9 @@ pub(super) struct ClusterRoutes {
     has_new_table: bool,
     usable_tls: UsableTls,
     lookups: Lookups,
+    server_names: ServerNames,
+    /// The devices whose server has an address at which this box cannot listen.
+    unguarded: HashSet<DeviceId>,
     handovers: Handovers,
     /// The entries whose outdated flows are ended once the requested table is applied.
     end_flows: BTreeSet<EntryName>,
@@ -110,6 +116,8 @@ impl ClusterRoutes {
             has_new_table: false,
             usable_tls: UsableTls::default(),
             lookups: Lookups::default(),
+            server_names: ServerNames::default(),
+            unguarded: HashSet::new(),
             handovers: Handovers::default(),
             end_flows: BTreeSet::new(),
             required_rules: Arc::default(),
@@ -154,10 +162,16 @@ impl ClusterRoutes {
         }
     }
 
+    /// Requests listeners at the new addresses of a box's servers.
+    pub(super) fn follow_server_names(&mut self) {
+        self.has_new_table |= self.server_names.update(&mut self.current.requested);
+    }
+
     fn update_requested(&mut self, file: &Config) {
-        let requested = self
+        let mut requested = self
             .handovers
             .requested(file, &self.current, sys::clock::boottime());
+        server_names::inherit_addresses(&mut requested, &self.current.requested);
         self.has_new_table |= requested != self.current.requested;
         self.current.requested = requested;
     }
@@ -212,7 +226,13 @@ impl ClusterRoutes {
             self.required_rules = Arc::new(required);
             self.required_since = sys::clock::boottime();
         }
+        for name in plan.merged.in_force.differing_from(&self.current.in_force) {
+            if let EntryName::Service(service) = name {
+                spares::forget(&service);
+            }
+        }
         self.current.in_force = plan.merged.in_force;
+        self.unguarded = plan.merged.unguarded;
         self.settings = Arc::new(plan.settings);
         self.bounds = plan.bounds;
         self.usable_tls = plan.usable_tls;
@@ -265,6 +285,7 @@ impl ClusterRoutes {
             settings: Arc::clone(&self.settings),
         };
         health.set_unrouted(outcome.unrouted());
+        health.set_unguarded(self.unguarded_devices());
         // Earlier versions saved no generation.
         if self.current.generation.is_some() || !outcome.applied.is_empty() {
             health.set_has_route_table();
@@ -277,6 +298,10 @@ impl ClusterRoutes {
         if **self.outcome.borrow() != outcome {
             self.outcome.send_replace(Arc::new(outcome));
         }
+    }
+
+    fn unguarded_devices(&self) -> HashSet<DeviceId> {
+        &self.unguarded | &self.server_names.unresolved_devices(&self.current.in_force)
     }
 
     /// Ends the flows that were ordered to, and says what is still under way.

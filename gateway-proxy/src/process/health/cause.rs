@@ -32,10 +32,16 @@ pub(super) enum Cause {
     StaleAddress,
     /// A floating address cannot move to or from this host.
     NoFailover,
+    /// With `keep_source`, the other cores of a route cannot serve it.
+    NoSpare,
+    /// A box may not intercept every address of a server's host name.
+    UnguardedServer,
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 32] = [
+    pub(super) const ALL: [Self; 34] = [
+        Self::NoSpare,
+        Self::UnguardedServer,
         Self::ArchiveMissing,
         Self::ArchiveDamaged,
         Self::LedgerDiverged,
@@ -97,6 +103,8 @@ impl Cause {
             Self::Firewall(RulesFault::Unconfirmed | RulesFault::Unrecorded)
             | Self::NoBackstop
             | Self::NoFailover
+            | Self::NoSpare
+            | Self::UnguardedServer
             | Self::ArchiveMissing
             | Self::ArchiveDamaged
             | Self::LedgerDiverged
@@ -118,6 +126,8 @@ impl Cause {
             Self::NoBackstop => routes::NO_BACKSTOP,
             Self::Firewall(_) => routes::NO_FIREWALL_RULES,
             Self::NoFailover => "NO_FAILOVER",
+            Self::NoSpare => "NO_SPARE",
+            Self::UnguardedServer => "SERVER_UNGUARDED",
             Self::ArchiveMissing => "ARCHIVE_MISSING",
             Self::ArchiveDamaged => "ARCHIVE_DAMAGED",
             Self::LedgerDiverged => routes::LEDGER_DIVERGED,
@@ -194,10 +204,9 @@ impl Cause {
                 "no core gateway of their route answers; start one, or check the network between \
                     them"
             }
-            Self::NoFailover => {
-                "keepalived does not check this gateway, or the link to the devices is down; see \
-                    `systemctl status keepalived` and the cable"
-            }
+            Self::NoFailover => NO_FAILOVER,
+            Self::NoSpare => NO_SPARE,
+            Self::UnguardedServer => UNGUARDED_SERVER,
             Self::ArchiveMissing | Self::StateMissing | Self::StateNotSaved => SEE_STORES,
             Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
             Self::LedgerDiverged => "see `ward archive verify`",
@@ -221,6 +230,13 @@ fn archive_explanation(lack: Lack) -> &'static str {
     }
 }
 
+const NO_FAILOVER: &str = "keepalived does not check this gateway, or the link to the devices is \
+    down; see `systemctl status keepalived` and the cable";
+const NO_SPARE: &str = "a service of theirs has `keep_source`, so only this core, its server's \
+    router, can serve it, and it has no spare; give it only this core, or use `send_proxy` instead";
+const UNGUARDED_SERVER: &str = "this box cannot look up the host name of their server, or listen \
+    at all its addresses, so they may reach it unencrypted; check the box's name server, bounds \
+    and log";
 const SEE_STORES: &str = "see `ward store list` on its host";
 
 pub(super) const NOT_SERVED: &str = "not_served";

@@ -25,6 +25,7 @@ use crate::delivery::ServerContact;
 use crate::drain::Drain;
 use crate::firewall::used_sources;
 use crate::limits::{ANSWER_PORT_TIMEOUT, TRACE_PORT_MIN, UDP_IDLE_TIMEOUT_MS};
+use crate::socket::return_path::ReturnPath;
 use crate::tunnel::frame::Reach;
 
 pub(crate) struct Session {
@@ -69,6 +70,8 @@ pub(crate) struct SessionOptions {
     pub(crate) device: DeviceId,
     pub(crate) service: ServiceName,
     pub(crate) max_delay_ms: u32,
+    /// Given where the server's answers might arrive at another core.
+    pub(crate) return_path: Option<ReturnPath>,
     /// With `keep_source`: the address and port of the device.
     pub(crate) source: Option<SocketAddr>,
     /// The session ends when one of them starts: unlike a connection, it may never end by itself.
@@ -149,6 +152,9 @@ impl Session {
 
         let max_delay_ms = options.max_delay_ms;
         let (lookups, moved) = host_name::watch(host, peer.ip());
+        if let Some(path) = options.return_path {
+            path.watch(peer.ip(), moved.clone());
+        }
         options.ends.push(moved);
         Ok(Self {
             socket: SessionSocket::Connected {

@@ -44,6 +44,7 @@ fn open() -> ControlFrame {
         destination: Some("[2001:db8::1]:2575".parse().unwrap()),
         key: ResumeKey::from_bytes([8; 16]),
         replay_kib: 1024,
+        has_other_cores: false,
     })
 }
 

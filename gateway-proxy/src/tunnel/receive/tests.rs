@@ -25,6 +25,7 @@ fn open(flow: FlowNumber) -> Frame<'static> {
         destination: None,
         key: ResumeKey::random(),
         replay_kib: 0,
+        has_other_cores: false,
     };
     control(flow, ControlFrame::Open(open))
 }

@@ -8,7 +8,9 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use gateway_proxy::firewall::{AnswerRules, Rule, RuleSet, StrayAnswers, Transport};
+use gateway_proxy::firewall::{
+    AnswerRules, RETURN_PROBE_PORT, Rule, RuleSet, StrayAnswers, Transport,
+};
 use gateway_proxy::limits::ANSWER_PORT_TIMEOUT;
 use ipnet::IpNet;
 
@@ -290,6 +292,7 @@ impl AnswerTable<'_> {
         let ip = self.family.nft;
         let errors = self.family.errors;
         let first = self.family.first_fragment;
+        let later = self.family.later_fragment;
         let fragment = self.fragment_key();
         let Keys {
             hosts, port: key, ..
@@ -318,6 +321,10 @@ impl AnswerTable<'_> {
         type filter hook prerouting priority 299; policy accept;
         {first} delete @fragments_{ip} {{ {fragment} }}
 {answered}        meta mark {MARK} accept
+        # Some kernels would read ports from the payload of a later fragment.
+        {later} {hosts} @hosts_{ip} goto unmatched_{ip}
+        {later} accept
+        tcp sport {RETURN_PROBE_PORT} socket transparent 1 meta mark set {MARK} accept
         {errors} {ip} daddr @sources_{ip} goto errors_{ip}
 {requests}        {hosts} @hosts_{ip} goto unmatched_{ip}
         meta l4proto udp {request} @hosts_{ip} goto direct_{ip}
