@@ -944,6 +944,10 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::CheckServiceRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/CheckService";
+type Response = crate::admin::v1::CheckServiceResponse;
+}
 impl Rpc for crate::admin::v1::ListIdentitiesRequest {
 const PATH: &'static str = "/ward.admin.v1.IdentityAdminService/ListIdentities";
 type Response = crate::admin::v1::ListIdentitiesResponse;

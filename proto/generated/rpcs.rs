@@ -117,6 +117,7 @@
     "/ward.admin.v1.RouteAdminService/ListRoutes",
     "/ward.admin.v1.RouteAdminService/EndOutdatedFlows",
     "/ward.admin.v1.RouteAdminService/ChangeReverseRoute",
+    "/ward.admin.v1.RouteAdminService/CheckService",
     "/ward.admin.v1.IdentityAdminService/ListIdentities",
     "/ward.admin.v1.IdentityAdminService/RevokeIdentity",
     "/ward.admin.v1.IdentityAdminService/SetOperatorRoles",

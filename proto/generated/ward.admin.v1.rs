@@ -10434,6 +10434,25 @@ pub struct StoredReverseRoute {
     #[prost(string, repeated, tag = "3")]
     pub gateways: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
+/// Requests a check of a service.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CheckServiceRequest {
+    /// A request that is repeated with the same id causes no second connection.
+    #[prost(message, optional, tag = "1")]
+    pub check: ::core::option::Option<super::super::v1::ServiceCheck>,
+}
+/// The cores get the request with their next reports.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CheckServiceResponse {
+    /// The cores that may serve it: those that the cluster's service names, or else all.
+    #[prost(string, repeated, tag = "1")]
+    pub cores: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether the cluster stores the service. Otherwise it can only be in the cores' settings files.
+    #[prost(bool, tag = "2")]
+    pub stored: bool,
+}
 /// Generated client implementations.
 pub mod route_admin_service_client {
     #![allow(
@@ -10670,6 +10689,34 @@ pub mod route_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Has each core that serves the service connect to its server once, and send nothing. Policies
+        /// decide it as PutRoutes. The results appear in the `delivery` of the cluster's status.
+        pub async fn check_service(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CheckServiceRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckServiceResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.RouteAdminService/CheckService",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.RouteAdminService", "CheckService"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -10726,6 +10773,15 @@ pub mod route_admin_service_server {
             request: tonic::Request<super::ChangeReverseRouteRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ChangeReverseRouteResponse>,
+            tonic::Status,
+        >;
+        /// Has each core that serves the service connect to its server once, and send nothing. Policies
+        /// decide it as PutRoutes. The results appear in the `delivery` of the cluster's status.
+        async fn check_service(
+            &self,
+            request: tonic::Request<super::CheckServiceRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckServiceResponse>,
             tonic::Status,
         >;
     }
@@ -11026,6 +11082,52 @@ pub mod route_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ChangeReverseRouteSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.RouteAdminService/CheckService" => {
+                    #[allow(non_camel_case_types)]
+                    struct CheckServiceSvc<T: RouteAdminService>(pub Arc<T>);
+                    impl<
+                        T: RouteAdminService,
+                    > tonic::server::UnaryService<super::CheckServiceRequest>
+                    for CheckServiceSvc<T> {
+                        type Response = super::CheckServiceResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CheckServiceRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as RouteAdminService>::check_service(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CheckServiceSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

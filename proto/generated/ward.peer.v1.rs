@@ -972,6 +972,9 @@ pub struct GetNodeStatusRequest {
     /// Requests `deliveries`, and says which routes they list.
     #[prost(message, optional, tag = "1")]
     pub delivery: ::core::option::Option<super::super::v1::DeliveryQuery>,
+    /// A request that the called node is to pass on to the cores that report to it.
+    #[prost(message, optional, tag = "2")]
+    pub service_check: ::core::option::Option<super::super::v1::ServiceCheck>,
 }
 /// The called node.
 #[derive(Clone, PartialEq, ::prost::Message)]

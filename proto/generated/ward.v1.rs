@@ -4566,6 +4566,37 @@ pub struct DeliveryReport {
     /// The number of its routes, listed or not.
     #[prost(uint32, tag = "3")]
     pub route_count: u32,
+    /// Of a core: the results of its recent checks of services.
+    #[prost(message, repeated, tag = "4")]
+    pub service_checks: ::prost::alloc::vec::Vec<ServiceCheckResult>,
+}
+/// An operator's request that the cores try a service once.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ServiceCheck {
+    /// Random.
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// The service's name.
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
+}
+/// What one core has found.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ServiceCheckResult {
+    /// That of the request.
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    /// The core's id.
+    #[prost(string, tag = "2")]
+    pub core: ::prost::alloc::string::String,
+    /// `CONNECTED`, `SERVICE_UNKNOWN`, `UDP`, or why it failed, such as `UPSTREAM_REFUSED`.
+    #[prost(string, tag = "3")]
+    pub outcome: ::prost::alloc::string::String,
+    /// For people: the server's address, and the error.
+    #[prost(string, tag = "4")]
+    pub detail: ::prost::alloc::string::String,
 }
 /// Which verdicts are requested. Those with a problem, and those of life support, always are.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4617,6 +4648,9 @@ pub struct ClusterDelivery {
     /// Whether any gateway has reported that it has a route.
     #[prost(bool, tag = "4")]
     pub has_routes: bool,
+    /// The recent results of all cores.
+    #[prost(message, repeated, tag = "5")]
+    pub service_checks: ::prost::alloc::vec::Vec<ServiceCheckResult>,
 }
 /// What is known of a route, or of one of its paths.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -8878,9 +8912,13 @@ pub struct ReportDeliveryRequest {
     pub report: ::core::option::Option<DeliveryReport>,
 }
 /// The node has the report.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
-pub struct ReportDeliveryResponse {}
+pub struct ReportDeliveryResponse {
+    /// For a core: the recent requests. It executes each id once.
+    #[prost(message, repeated, tag = "1")]
+    pub service_checks: ::prost::alloc::vec::Vec<ServiceCheck>,
+}
 /// Generated client implementations.
 pub mod route_service_client {
     #![allow(

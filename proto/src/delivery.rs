@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use routes::delivery::{
     ClusterDelivery, CoreContact, DeliveryQuery, DeliveryReport, DeliveryState, FailingPath,
-    RouteDelivery, SpareFault,
+    RouteDelivery, ServiceCheck, ServiceCheckResult, SpareFault,
 };
 
 use crate::v1;
@@ -95,6 +95,7 @@ impl From<DeliveryReport> for v1::DeliveryReport {
             routes: report.routes.into_iter().map(Into::into).collect(),
             cores: report.cores.into_iter().map(contact).collect(),
             route_count: report.route_count,
+            service_checks: report.service_checks.into_iter().map(Into::into).collect(),
         }
     }
 }
@@ -111,6 +112,7 @@ impl From<v1::DeliveryReport> for DeliveryReport {
             routes: report.routes.into_iter().map(Into::into).collect(),
             cores: report.cores.into_iter().map(contact).collect(),
             route_count: report.route_count,
+            service_checks: report.service_checks.into_iter().map(Into::into).collect(),
         }
     }
 }
@@ -150,6 +152,11 @@ impl From<ClusterDelivery> for v1::ClusterDelivery {
             spare_faults: delivery.spare_faults.into_iter().map(fault).collect(),
             unreported: delivery.unreported,
             has_routes: delivery.has_routes,
+            service_checks: delivery
+                .service_checks
+                .into_iter()
+                .map(Into::into)
+                .collect(),
         }
     }
 }
@@ -170,6 +177,51 @@ impl From<v1::ClusterDelivery> for ClusterDelivery {
             spare_faults: delivery.spare_faults.into_iter().map(fault).collect(),
             unreported: delivery.unreported,
             has_routes: delivery.has_routes,
+            service_checks: delivery
+                .service_checks
+                .into_iter()
+                .map(Into::into)
+                .collect(),
+        }
+    }
+}
+
+impl From<ServiceCheck> for v1::ServiceCheck {
+    fn from(check: ServiceCheck) -> Self {
+        Self {
+            id: check.id,
+            service: check.service,
+        }
+    }
+}
+
+impl From<ServiceCheckResult> for v1::ServiceCheckResult {
+    fn from(result: ServiceCheckResult) -> Self {
+        Self {
+            id: result.id,
+            core: result.core,
+            outcome: result.outcome,
+            detail: result.detail,
+        }
+    }
+}
+
+impl From<v1::ServiceCheck> for ServiceCheck {
+    fn from(check: v1::ServiceCheck) -> Self {
+        Self {
+            id: check.id,
+            service: check.service,
+        }
+    }
+}
+
+impl From<v1::ServiceCheckResult> for ServiceCheckResult {
+    fn from(result: v1::ServiceCheckResult) -> Self {
+        Self {
+            id: result.id,
+            core: result.core,
+            outcome: result.outcome,
+            detail: result.detail,
         }
     }
 }

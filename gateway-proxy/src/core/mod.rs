@@ -8,6 +8,7 @@ mod resume_registry;
 mod reverse;
 mod reverse_sessions;
 mod reverse_tunnels;
+mod service_check;
 mod services;
 mod session;
 

@@ -70,6 +70,10 @@ impl Services {
         Some(Arc::clone(&self.0.load().get(name)?.service))
     }
 
+    pub(super) fn resolved(&self, name: &ServiceName) -> Option<ResolvedService> {
+        self.0.load().get(name).cloned()
+    }
+
     /// Whether this core's own table is why it refuses a flow as `DENIED`: the service has another
     /// protocol here, or lacks the device.
     pub(super) fn lacks(&self, device: &DeviceId, open: &Open) -> bool {

@@ -1,6 +1,5 @@
 //! Serves a flow that the peer of a tunnel has opened: at the core towards a service, at the edge
-//! towards a device. Ward connects for a flow and for nothing else, and no longer than its peer
-//! waits.
+//! towards a device. It connects no longer than its peer waits.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -1,7 +1,8 @@
 //! Whether the traffic of routes arrives: gateways report it, and operators read it (ADR 0111).
 
 use common::error::Error;
-use routes::delivery::{DeliveryQuery, DeliveryReport};
+use routes::delivery::{DeliveryQuery, DeliveryReport, ServiceCheck};
+use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
 use super::Client;
@@ -28,15 +29,33 @@ impl Client {
         Ok(report)
     }
 
-    /// Reports what this gateway has seen of its routes. A gateway verb.
+    /// Has the cores try a service once. Returns those that may serve it, and whether the cluster
+    /// stores it. Their results appear with the verdicts.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` for a caller who may not change routes. Nodes before 0.5.0 refuse it.
+    #[doc(hidden)]
+    pub async fn check_service(&self, check: ServiceCheck) -> Result<(Vec<String>, bool), Error> {
+        let check = Some(check.into());
+        let response = self.call(admin::CheckServiceRequest { check }).await?;
+        Ok((response.cores, response.stored))
+    }
+
+    /// Reports what this gateway has seen of its routes, and returns the checks that a core is to
+    /// make. A gateway verb.
     ///
     /// # Errors
     ///
     /// Nodes before 0.5.0 refuse it.
     #[doc(hidden)]
-    pub async fn report_delivery(&self, report: DeliveryReport) -> Result<(), Error> {
+    pub async fn report_delivery(
+        &self,
+        report: DeliveryReport,
+    ) -> Result<Vec<ServiceCheck>, Error> {
         let report = Some(report.into());
         let request = v1::ReportDeliveryRequest { report };
-        self.call(request).await.map(drop)
+        let checks = self.call(request).await?.service_checks;
+        Ok(checks.into_iter().map(Into::into).collect())
     }
 }

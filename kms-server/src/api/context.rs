@@ -32,7 +32,7 @@ use crate::api::write_tasks::{SerialWork, WriteTasks};
 use crate::audit::{Audit, AuditRecord, BoundKey};
 use crate::containment::{Leases, PendingContainments, Progress};
 use crate::crypto::CryptoEngine;
-use crate::delivery::ReceivedReports;
+use crate::delivery::{ReceivedReports, RequestedChecks};
 use crate::limits::REQUEST_DEADLINE;
 use crate::policy;
 use crate::quota::Quotas;
@@ -93,6 +93,7 @@ pub(crate) struct NodeContext {
     pub(crate) waits: PendingContainments,
     pub(crate) leases: Leases,
     pub(crate) deliveries: ReceivedReports,
+    pub(crate) service_checks: RequestedChecks,
     /// What it has found out about its seals and about other generations.
     pub(crate) checks: NodeChecks,
     /// Limits watch streams by the caller's SPIFFE URI.

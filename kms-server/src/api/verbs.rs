@@ -171,6 +171,7 @@ services! {
         EndOutdatedFlowsRequest: Write = routes::change::end_outdated_flows;
         ChangeReverseRouteRequest: Write = routes::reverse_change::change;
         CheckRoutesRequest: Read = routes::change::check;
+        CheckServiceRequest: Read = routes::service_check::check;
         ListRoutesRequest: Read = routes::list::list;
     }
 
@@ -404,7 +405,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 142);
+        assert_eq!(paths.len(), 143);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

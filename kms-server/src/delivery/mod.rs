@@ -2,9 +2,11 @@
 //! no clock. `api/cluster/delivery.rs` calls it for the status.
 
 mod received;
+mod service_checks;
 mod summary;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use received::{Received, ReceivedReports};
+pub(crate) use service_checks::RequestedChecks;
 pub(crate) use summary::summarize;

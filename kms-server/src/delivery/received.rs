@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use routes::MESSAGE_BYTES_MAX;
 use routes::delivery::{DeliveryQuery, DeliveryReport, REPORT_AGE_MAX, RouteDelivery};
 use ward_proto::peer::v1::ReceivedDelivery;
 
@@ -56,6 +57,7 @@ impl ReceivedReports {
                     routes: routes.take(routes_max).cloned().collect(),
                     cores: report.cores.clone(),
                     route_count: report.route_count,
+                    service_checks: report.service_checks.clone(),
                 },
             }
         };
@@ -110,6 +112,10 @@ fn well_formed(mut report: DeliveryReport) -> DeliveryReport {
     report.routes.retain(is_well_formed);
     report.cores.retain(|contact| is_id(&contact.core));
     report.cores.truncate(CORES_MAX);
+
+    let results = &mut report.service_checks;
+    results.retain(|it| is_reason(&it.outcome) && it.detail.len() <= MESSAGE_BYTES_MAX);
+    results.truncate(SERVICE_CHECKS_MAX);
     report
 }
 
@@ -138,5 +144,7 @@ const ROUTES_MAX: usize = 30_000;
 
 /// Each route of a settings file may name a core of its own.
 const CORES_MAX: usize = 256;
+
+const SERVICE_CHECKS_MAX: usize = 256;
 
 const REASON_BYTES_MAX: usize = 40;

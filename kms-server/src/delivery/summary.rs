@@ -16,6 +16,7 @@ pub(crate) fn summarize(
 ) -> ClusterDelivery {
     let has_routes = reports.values().any(|report| report.route_count > 0);
     let mut spares = SpareFaults::default();
+    let mut service_checks = Vec::new();
     let mut by_route: BTreeMap<_, Vec<RouteDelivery>> = BTreeMap::new();
 
     for (gateway, report) in reports {
@@ -26,6 +27,11 @@ pub(crate) fn summarize(
             } else if contact.is_unreachable {
                 spares.entry(&gateway, &contact.core, CORE_UNREACHABLE);
             }
+        }
+
+        for mut result in report.service_checks {
+            result.core.clone_from(&gateway);
+            service_checks.push(result);
         }
 
         for mut route in report.routes {
@@ -52,6 +58,7 @@ pub(crate) fn summarize(
         spare_faults: spares.0.into_values().collect(),
         unreported: Vec::new(),
         has_routes,
+        service_checks,
     }
 }
 

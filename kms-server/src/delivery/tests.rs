@@ -25,8 +25,8 @@ fn route(state: DeliveryState) -> RouteDelivery {
 fn report(route: RouteDelivery) -> DeliveryReport {
     DeliveryReport {
         routes: vec![route],
-        cores: Vec::new(),
         route_count: 1,
+        ..DeliveryReport::default()
     }
 }
 

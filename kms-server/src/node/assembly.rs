@@ -27,7 +27,7 @@ use crate::backup::TargetSettings;
 use crate::config::Config;
 use crate::containment::{Leases, PendingContainments};
 use crate::crypto::CryptoEngine;
-use crate::delivery::ReceivedReports;
+use crate::delivery::{ReceivedReports, RequestedChecks};
 use crate::limits::{
     IDENTITY_REQUESTS_PER_SECOND, USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX, WATCHES_MAX,
     WATCHES_PER_IDENTITY_MAX,
@@ -115,6 +115,7 @@ pub(super) async fn assemble(
         waits: PendingContainments::new(config.lease),
         leases: Leases::default(),
         deliveries: ReceivedReports::default(),
+        service_checks: RequestedChecks::default(),
         checks: NodeChecks::new(layout.root()),
         watches: KeyedLimiter::new(WATCHES_MAX, WATCHES_PER_IDENTITY_MAX),
         use_streams: KeyedLimiter::new(USE_STREAMS_MAX, USE_STREAMS_PER_IDENTITY_MAX),

@@ -8,7 +8,7 @@ use tonic::Status;
 use ward_proto::peer::v1::{
     GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway, ReceivedDelivery,
 };
-use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity};
+use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity, ServiceCheck};
 
 use crate::api::cluster::node_status;
 use crate::api::context::NodeContext;
@@ -38,6 +38,11 @@ impl PeerHandler for Handler {
         let now = sys::clock::monotonic();
         let received = self.0.deliveries.recent(&query.into(), now);
         received.into_iter().map(Into::into).collect()
+    }
+
+    fn check_service(&self, check: ServiceCheck) {
+        let now = sys::clock::monotonic();
+        self.0.service_checks.add(check.into(), now);
     }
 
     fn refused_identities(&self) -> Vec<RefusedIdentity> {

@@ -66,6 +66,24 @@ pub struct DeliveryReport {
     pub routes: Vec<RouteDelivery>,
     pub cores: Vec<CoreContact>,
     pub route_count: u32,
+    pub service_checks: Vec<ServiceCheckResult>,
+}
+
+/// An operator's request that the cores try a service once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServiceCheck {
+    pub id: u64,
+    pub service: String,
+}
+
+/// What one core has found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServiceCheckResult {
+    pub id: u64,
+    pub core: String,
+    /// [`CONNECTED`], [`SERVICE_UNKNOWN`], [`UDP`], or the reason of a failure.
+    pub outcome: String,
+    pub detail: String,
 }
 
 /// Which verdicts are requested besides the [notable](RouteDelivery::is_notable) ones.
@@ -97,6 +115,7 @@ pub struct ClusterDelivery {
     /// The gateways without a recent report.
     pub unreported: Vec<String>,
     pub has_routes: bool,
+    pub service_checks: Vec<ServiceCheckResult>,
 }
 
 impl DeliveryState {
@@ -230,6 +249,16 @@ pub const CORE_NOT_LISTED: &str = "CORE_NOT_LISTED";
 
 /// An edge reaches a host whose gateway has joined again elsewhere.
 pub const FORMER_HOST: &str = "FORMER_HOST";
+
+pub const CONNECTED: &str = "CONNECTED";
+
+pub const SERVICE_UNKNOWN: &str = "SERVICE_UNKNOWN";
+
+/// The service has no connections, so it cannot be tried without sending something.
+pub const UDP: &str = "UDP";
+
+/// For so long nodes pass on a request to check a service.
+pub const SERVICE_CHECK_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// A gateway reports at least so often, and at once after a change.
 pub const REPORT_INTERVAL: Duration = Duration::from_secs(10);

@@ -88,6 +88,7 @@ mod second;
 mod second_identity;
 mod secrets;
 mod servers;
+mod service_check;
 mod several_archives;
 mod sign;
 mod store;

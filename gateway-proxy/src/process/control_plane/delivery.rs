@@ -8,12 +8,15 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use kms_client::Client;
-use routes::delivery::{DeliveryReport, DeliveryState, REPORT_INTERVAL, RouteDelivery, is_quiet};
+use routes::delivery::{
+    DeliveryReport, DeliveryState, REPORT_INTERVAL, RouteDelivery, ServiceCheck, is_quiet,
+};
 use sys::clock::monotonic;
 use sys::task::AbortOnDrop;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
+use super::service_checks::ServiceChecks;
 use super::{ControlPlane, DataPlane};
 use crate::admission::DeviceTable;
 use crate::delivery::{RouteTracker, SavedPauses};
@@ -28,6 +31,7 @@ struct Monitor {
     devices: DeviceTable,
     floating: Floating,
     cores: HealthChecker,
+    service_checks: ServiceChecks,
     /// As of the last second.
     routes: ArcSwap<Vec<Arc<RouteTracker>>>,
 }
@@ -44,6 +48,7 @@ impl ControlPlane {
             devices: self.device_table(),
             floating: self.health().floating().clone(),
             cores: self.cores.clone(),
+            service_checks: ServiceChecks::default(),
             routes: ArcSwap::default(),
         };
         let saved = SavedPauses::load(state_dir);
@@ -147,7 +152,10 @@ impl Monitor {
 
             if summary != last || monotonic() + pause > due {
                 match client.report_delivery(report).await {
-                    Ok(()) => (last, due) = (summary, monotonic() + REPORT_INTERVAL),
+                    Ok(checks) => {
+                        last = summary;
+                        due = monotonic() + self.after_report(checks);
+                    }
                     Err(error) => {
                         kms_fault("delivery of routes not reported yet", &error);
                         sleep(REPORT_RETRY_PAUSE).await;
@@ -155,6 +163,17 @@ impl Monitor {
                 }
             }
             sleep(pause.min(REPORT_INTERVAL)).await;
+        }
+    }
+
+    /// Starts the checks that a node has answered with. Returns when the next report is due.
+    fn after_report(&self, checks: Vec<ServiceCheck>) -> Duration {
+        match &**self.role.load() {
+            DataPlane::Edge { .. } => REPORT_INTERVAL,
+            DataPlane::Core { shared, .. } => {
+                self.service_checks.start(shared, checks);
+                CORE_REPORT_INTERVAL
+            }
         }
     }
 
@@ -174,6 +193,7 @@ impl Monitor {
         DeliveryReport {
             routes,
             cores: self.cores.contacts(),
+            service_checks: self.service_checks.results(),
             route_count: u32::try_from(trackers.len()).unwrap_or(u32::MAX),
         }
     }
@@ -210,6 +230,9 @@ const INDIRECT_FLOWS_INTERVAL: Duration = Duration::from_secs(4);
 
 /// A large report is made less often.
 const REPORT_PAUSE_PER_ROUTE: Duration = Duration::from_micros(800);
+
+/// A core learns of a check only from the answer to a report, and a cluster has few cores.
+const CORE_REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 const REPORT_RETRY_PAUSE: Duration = Duration::from_secs(2);
 

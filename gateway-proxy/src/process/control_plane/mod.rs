@@ -8,6 +8,7 @@ mod delivery;
 mod local_orders;
 mod reports;
 mod retention_reports;
+mod service_checks;
 mod settings_copy;
 mod store_checks;
 

@@ -14,7 +14,7 @@ use tonic::Status;
 use ward_proto::peer::v1::{
     GetAuditHeadRequest, GetAuditHeadResponse, HeardGateway, ReceivedDelivery,
 };
-use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity};
+use ward_proto::v1::{DeliveryQuery, NodeStatus, RefusedIdentity, ServiceCheck};
 
 use super::Member;
 
@@ -70,6 +70,9 @@ pub trait PeerHandler: Send + Sync + 'static {
     fn deliveries(&self, _query: DeliveryQuery) -> Vec<ReceivedDelivery> {
         Vec::new()
     }
+
+    /// Passes an operator's request on to the cores that report to this node.
+    fn check_service(&self, _check: ServiceCheck) {}
 
     /// The revoked and replaced identities that this node has refused.
     fn refused_identities(&self) -> Vec<RefusedIdentity> {

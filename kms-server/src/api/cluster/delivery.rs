@@ -45,6 +45,9 @@ pub(super) fn remove_names(delivery: &mut v1::ClusterDelivery) {
         route.device_id.clear();
         route.service.clear();
     }
+    for result in &mut delivery.service_checks {
+        result.detail.clear();
+    }
     for fault in &mut delivery.spare_faults {
         fault.device_id.clear();
         fault.service.clear();
@@ -74,6 +77,9 @@ fn current_reports(
         };
         // So a stolen box can neither hide nor invent a fault of another group's devices.
         report.routes.retain(|route| index.sees(&id, &route.device));
+        if gateway.role != "core" {
+            report.service_checks.clear();
+        }
         reports.insert(id, report);
     }
     (reports, unreported)

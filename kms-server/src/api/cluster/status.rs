@@ -354,8 +354,10 @@ async fn query(
             deliveries: deliveries.unwrap_or_default(),
         }
     } else {
-        let delivery = delivery_query.cloned().map(Into::into);
-        let request = GetNodeStatusRequest { delivery };
+        let request = GetNodeStatusRequest {
+            delivery: delivery_query.cloned().map(Into::into),
+            service_check: None,
+        };
         let response = node.peers.status(known.node_id, &known.member, request);
         match tokio::time::timeout(node.peers.status_timeout, response).await {
             Ok(Ok(GetNodeStatusResponse {

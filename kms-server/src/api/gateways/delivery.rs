@@ -5,6 +5,7 @@ use ward_proto::v1::{ReportDeliveryRequest, ReportDeliveryResponse};
 use crate::api::error::ApiError;
 use crate::api::request::RequestContext;
 use crate::policy::Action;
+use crate::state::GatewayRole;
 
 /// Serves ReportDelivery. It changes and releases nothing, so it needs no read barrier, and only a
 /// refusal leaves an audit record.
@@ -19,8 +20,18 @@ pub(crate) async fn report(
         return Ok(response);
     }
 
-    let report = request.report.unwrap_or_default().into();
+    let node = &call.node;
+    let id = call.caller.id.id();
     let now = sys::clock::monotonic();
-    call.node.deliveries.store(call.caller.id.id(), report, now);
-    Ok(ReportDeliveryResponse {})
+    let report = request.report.unwrap_or_default().into();
+    node.deliveries.store(id, report, now);
+
+    let role = node
+        .replica
+        .read(|index| index.gateway(id).map(|it| it.role));
+    let mut checks = node.service_checks.recent(now);
+    checks.retain(|_| role == Some(GatewayRole::Core));
+
+    let service_checks = checks.into_iter().map(Into::into).collect();
+    Ok(ReportDeliveryResponse { service_checks })
 }

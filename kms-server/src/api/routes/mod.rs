@@ -11,3 +11,4 @@ mod listener;
 pub(crate) mod reverse_change;
 mod reverse_check;
 mod reverse_table;
+pub(crate) mod service_check;

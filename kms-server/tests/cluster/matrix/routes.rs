@@ -56,6 +56,13 @@ pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
             write,
         }
         .encode_to_vec(),
+        "CheckService" => admin::CheckServiceRequest {
+            check: Some(v1::ServiceCheck {
+                id: 1,
+                service: "lab".into(),
+            }),
+        }
+        .encode_to_vec(),
         "EndOutdatedFlows" | "CheckRoutes" | "ListRoutes" | "ListIdentities" | "GetRouteTable"
         | "ReportRoutes" | "ReportDelivery" | "ReportSettings" | "PreviewCutOff"
         | "GetPortRules" => Vec::new(),

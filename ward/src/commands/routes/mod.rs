@@ -8,6 +8,7 @@ mod import;
 mod list;
 mod outcome;
 mod reverse;
+mod service_check;
 pub(super) mod services;
 mod status;
 

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::edit::check_revision;
 use super::outcome::Editor;
+use super::service_check;
 use super::status::{Shown, explain_pending, pending_at};
 use crate::arguments::GlobalOptions;
 use crate::client::client;
@@ -29,6 +30,15 @@ pub(crate) enum ServiceVerb {
     List,
     /// Show one service.
     Show(ServiceName),
+    /// Have each core gateway connect to a service's server once.
+    ///
+    /// No byte is sent, so neither TLS nor UDP is tried. The server sees an empty connection from
+    /// the core's own address.
+    Check {
+        /// The service's name, in the cluster or in the cores' settings files.
+        #[arg(value_name = "NAME")]
+        name: common::ids::ServiceName,
+    },
     /// Change a service; only the fields that are given change.
     ///
     /// Another operator must approve a new upstream or profile of a service that has routes. Repeat
@@ -134,6 +144,9 @@ pub(crate) async fn run(global: &GlobalOptions, verb: ServiceVerb) -> Result<(),
     let find = |which: &ServiceName| lookup::service(&list, &which.name);
     let editor = Editor { client, format };
     let (edit, wait) = match verb {
+        ServiceVerb::Check { name } => {
+            return service_check::run(client, format, name.as_str()).await;
+        }
         ServiceVerb::List => {
             warn_of_unconfirmed_rules(client, &list).await;
             explain_pending(client, pending_at(&list.services)).await;

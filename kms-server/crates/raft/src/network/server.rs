@@ -244,7 +244,12 @@ impl PeerService for PeerApi {
         } else {
             LeaderFitness::Unable
         };
-        let query = request.into_inner().delivery;
+
+        let request = request.into_inner();
+        if let Some(check) = request.service_check {
+            self.handler.check_service(check);
+        }
+        let query = request.delivery;
         let deliveries = query.map(|query| self.handler.deliveries(query));
 
         Ok(Response::new(GetNodeStatusResponse {
