@@ -10246,7 +10246,8 @@ pub struct CheckRoutesResponse {
     /// The log position that this response reflects.
     #[prost(message, optional, tag = "3")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
-    /// The changes that concern a contained device which the caller may not release.
+    /// The changes that concern a contained device which the caller may not release; and, without a
+    /// service, each device of life support that would lose a path.
     #[prost(message, repeated, tag = "4")]
     pub denied: ::prost::alloc::vec::Vec<super::super::v1::EntryError>,
 }

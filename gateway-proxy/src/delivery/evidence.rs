@@ -207,10 +207,10 @@ impl Evidence {
     /// Drops what is no evidence any more. Called every second.
     pub(super) fn expire(&mut self, now: Instant) {
         let has_forwarded = self.has_forwarded;
-        self.failure.take_if(|it| {
+        self.failure.take_if(|failure| {
             // A dropped flow may have forwarded its first bytes, so the next one must last.
-            let is_outlasted = has_forwarded && now >= it.last + FAILURE_TIME_MIN;
-            !it.is_recent(now) || (it.cause.kind == FailureKind::Dropped && is_outlasted)
+            let is_outlasted = has_forwarded && now >= failure.last + FAILURE_TIME_MIN;
+            !failure.is_recent(now) || (failure.cause.kind == FailureKind::Dropped && is_outlasted)
         });
         for path in &mut self.paths {
             path.failure.take_if(|it| !it.is_recent(now));

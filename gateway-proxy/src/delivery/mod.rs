@@ -9,6 +9,7 @@
 
 mod evidence;
 mod failure;
+mod outcome;
 mod path_use;
 mod pauses;
 mod saved;
@@ -20,6 +21,7 @@ mod tracker;
 use std::time::Duration;
 
 pub(crate) use failure::{Cause, FailureKind};
+pub use outcome::{Outcome, Reach};
 pub(crate) use path_use::PathUse;
 pub(crate) use saved::SavedPauses;
 pub(crate) use server_contact::{HostContacts, ServerContact};

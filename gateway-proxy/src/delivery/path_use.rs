@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use sys::clock::monotonic;
 
 use super::failure::Cause;
+use super::outcome::Reach;
 use super::tracker::RouteTracker;
-use crate::tunnel::frame::Reach;
 
 /// One flow on one path, from its OPEN to its end.
 #[derive(Debug)]

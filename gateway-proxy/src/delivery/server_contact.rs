@@ -9,8 +9,8 @@ use common::ids::ServiceName;
 
 use super::EVIDENCE_AGE_MAX;
 use super::failure::Failure;
+use super::outcome::{Outcome, Reach};
 use crate::admission::refusal::RejectReason;
-use crate::tunnel::frame::{Outcome, Reach};
 
 /// Of all services of one host, by name and port.
 #[derive(Debug, Default)]
@@ -18,7 +18,6 @@ pub(crate) struct HostContacts(Mutex<Contacts>);
 
 type Contacts = HashMap<(ServiceName, u16), Contact>;
 
-/// Of one of them.
 #[derive(Clone, Debug)]
 pub(crate) struct ServerContact {
     host: Arc<HostContacts>,

@@ -13,10 +13,10 @@ use sys::clock::monotonic;
 
 use super::evidence::{Destination, Evidence};
 use super::failure::Cause;
+use super::outcome::{Outcome, Reach};
 use super::pauses::Pauses;
 use crate::admission::DeviceTable;
 use crate::admission::refusal::RejectReason;
-use crate::tunnel::frame::{Outcome, Reach};
 
 #[derive(Debug)]
 pub(crate) struct RouteTracker {
@@ -225,7 +225,7 @@ impl RouteTracker {
         }
     }
 
-    /// A flow that uses none of its paths has forwarded bytes of the device, and perhaps of the server.
+    /// A flow that uses none of its paths has bytes of the device, and perhaps of the server.
     pub(crate) fn note_indirect_flow(&self, is_answered: bool) {
         let mut state = self.state();
         let now = monotonic();

@@ -1,5 +1,6 @@
 //! Selects the core for a device's next flow: the first of those that it prefers, as long as that
-//! delivers for the route. Called by [`super::forward`] for each flow, and again when a core does not accept it.
+//! delivers for the route. Called by [`super::forward`] for each flow, and again when a core does
+//! not accept it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

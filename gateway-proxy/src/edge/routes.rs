@@ -72,20 +72,14 @@ impl EdgeRoutes {
             Arc::clone(connectors.entry(key).or_insert_with(new))
         };
         let segments = TlsProfiles::open(&edge.routes, &before.segments);
-        let former = before.routes.iter();
-        let former: BTreeMap<_, _> = former.map(|it| (name_of(&it.route), it)).collect();
         let routes = edge.routes.iter().map(|route| {
             let cores = route.cores.iter();
             let connectors = cores
                 .map(|core| connector_of(&route.device, core))
                 .collect();
-            let context = RouteContext::new(route.clone(), connectors, segments.of(route));
-            match former.get(&name_of(route)) {
-                Some(former) => context.following(former),
-                None => context,
-            }
+            RouteContext::new(route.clone(), connectors, segments.of(route))
         });
-        let routes = routes.collect();
+        let routes = before.continued_by(routes);
         let former = before.reverse.iter();
         let former: BTreeMap<_, _> = former
             .map(|it| ((&it.route.device, &it.route.service, &it.route.core), it))
@@ -110,6 +104,18 @@ impl EdgeRoutes {
         }
     }
 
+    /// Gives each of `routes` what is known of its former version here.
+    fn continued_by(&self, routes: impl Iterator<Item = RouteContext>) -> Vec<RouteContext> {
+        let former = self.routes.iter();
+        let former: BTreeMap<_, _> = former.map(|it| (name_of(&it.route), it)).collect();
+
+        let continued = |next: RouteContext| match former.get(&name_of(&next.route)).copied() {
+            Some(former) => next.following(former),
+            None => next,
+        };
+        routes.map(continued).collect()
+    }
+
     /// How devices reach each core: at least one connector for each.
     pub(super) fn connectors_by_core(&self) -> Vec<Vec<Arc<CoreConnector>>> {
         let mut by_core: BTreeMap<&Core, Vec<Arc<CoreConnector>>> = BTreeMap::new();
@@ -131,8 +137,8 @@ impl EdgeRoutes {
 }
 
 /// A settings file may give a device several listeners for one service.
-fn name_of(route: &Route) -> (&DeviceId, &ServiceName, SocketAddr) {
-    (&route.device, &route.service, route.listen)
+fn name_of(route: &Route) -> (DeviceId, ServiceName, SocketAddr) {
+    (route.device.clone(), route.service.clone(), route.listen)
 }
 
 #[cfg(test)]

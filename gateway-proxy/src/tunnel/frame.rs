@@ -14,6 +14,7 @@ use protocols::protocol::Protocol;
 use routes::check::REPLAY_KIB_MAX;
 use subtle::ConstantTimeEq;
 
+pub use crate::delivery::{Outcome, Reach};
 use crate::limits::{CONTROL_BODY_BYTES_MAX, DATA_BYTES_MAX, FRAME_HEADER_BYTES, RECEIPT_BYTES};
 
 /// A flow's number on its connection, given by the edge, rising, never used twice. Frames of any
@@ -95,35 +96,6 @@ pub enum ControlFrame {
     Probe(Open),
     /// The answering gateway says what it knows of the flow's destination.
     Outcome(Outcome),
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Outcome {
-    pub reach: Reach,
-    /// How long ago the sender has seen that.
-    pub age_ms: u32,
-    /// In the answer to a PROBE: how long the edge is to wait before it repeats it.
-    pub pause_ms: u32,
-}
-
-/// Whether a gateway reaches a destination.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Reach {
-    #[default]
-    Unknown,
-    Reached,
-    /// With the reason, which is the gateway's own: another one might succeed.
-    Failed(String),
-}
-
-impl Outcome {
-    /// Of what the sender sees just now.
-    pub fn of(reach: Reach) -> Self {
-        Self {
-            reach,
-            ..Self::default()
-        }
-    }
 }
 
 /// What the edge says about a new flow.
@@ -299,10 +271,8 @@ fn write_body(control: &ControlFrame, out: &mut Vec<u8>) -> (u8, u8) {
     match control {
         ControlFrame::Open(open) => {
             write_open(open, out);
-            (
-                kind::OPEN,
-                u8::from(open.has_other_cores) * FLAG_OTHER_CORES,
-            )
+            let flags = u8::from(open.has_other_cores) * FLAG_OTHER_CORES;
+            (kind::OPEN, flags)
         }
         ControlFrame::OpenOk => (kind::OPEN_OK, 0),
         ControlFrame::OpenRejected { reason, retryable } => {
@@ -310,22 +280,13 @@ fn write_body(control: &ControlFrame, out: &mut Vec<u8>) -> (u8, u8) {
             write_reason(reason, out);
             (kind::OPEN_REJ, 0)
         }
-        ControlFrame::Fin { offset } => {
-            out.extend_from_slice(&offset.to_be_bytes());
-            (kind::FIN, 0)
-        }
+        ControlFrame::Fin { offset } => write_offset(*offset, (kind::FIN, 0), out),
         ControlFrame::Abort { reason } => {
             write_reason(reason, out);
             (kind::ABORT, 0)
         }
-        ControlFrame::Ack { offset } => {
-            out.extend_from_slice(&offset.to_be_bytes());
-            (kind::ACK, 0)
-        }
-        ControlFrame::Delivered { offset } => {
-            out.extend_from_slice(&offset.to_be_bytes());
-            (kind::ACK, FLAG_SO_FAR)
-        }
+        ControlFrame::Ack { offset } => write_offset(*offset, (kind::ACK, 0), out),
+        ControlFrame::Delivered { offset } => write_offset(*offset, (kind::ACK, FLAG_SO_FAR), out),
         ControlFrame::Resume(Resume { flow, key, offset }) => {
             out.extend_from_slice(flow.as_bytes());
             out.extend_from_slice(key.as_bytes());
@@ -349,10 +310,7 @@ fn write_body(control: &ControlFrame, out: &mut Vec<u8>) -> (u8, u8) {
             out.extend_from_slice(&deadline_ms.to_be_bytes());
             (kind::GOAWAY, 0)
         }
-        ControlFrame::Urgent { offset } => {
-            out.extend_from_slice(&offset.to_be_bytes());
-            (kind::URGENT, 0)
-        }
+        ControlFrame::Urgent { offset } => write_offset(*offset, (kind::URGENT, 0), out),
         ControlFrame::Offer { service } => {
             write_text(service.as_str(), out);
             (kind::OFFER, 0)
@@ -429,6 +387,12 @@ fn read_body(kind: u8, flags: u8, body: &mut Reader<'_>) -> Option<ControlFrame>
         kind::OUTCOME => ControlFrame::Outcome(read_outcome(body)?),
         _ => return None,
     })
+}
+
+/// For a body that is only an offset. Returns `header`, its type and flags.
+fn write_offset(offset: u64, header: (u8, u8), out: &mut Vec<u8>) -> (u8, u8) {
+    out.extend_from_slice(&offset.to_be_bytes());
+    header
 }
 
 fn write_outcome(outcome: &Outcome, out: &mut Vec<u8>) {

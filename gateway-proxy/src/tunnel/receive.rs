@@ -200,10 +200,7 @@ impl ReceiveState {
             ControlFrame::Probe(open) if self.end == TunnelSide::Core && !opens => {
                 return self.put_request(number, PeerRequest::Probe(Box::new(open)));
             }
-            ControlFrame::Outcome(outcome) if opens => match self.find(number) {
-                Some(flow) => flow.outcome = Some(Box::new(outcome)),
-                None => return self.drop_stale(),
-            },
+            ControlFrame::Outcome(outcome) if opens => return self.put_outcome(number, outcome),
             ControlFrame::OpenOk if opens => {
                 return self.answer(number, OpenResponse::Accepted);
             }
@@ -248,6 +245,18 @@ impl ReceiveState {
                 None => return self.drop_stale(),
             },
         }
+        Ok(())
+    }
+
+    fn put_outcome(
+        &mut self,
+        number: FlowNumber,
+        outcome: Outcome,
+    ) -> Result<(), ProtocolViolation> {
+        let Some(flow) = self.find(number) else {
+            return self.drop_stale();
+        };
+        flow.outcome = Some(Box::new(outcome));
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! The last report that this node has received from each gateway.
 //!
-//! In memory only: a request for the cluster's status asks every node, and the newest report counts.
+//! In memory only: a request for the status queries every node, and the newest report counts.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -89,7 +89,7 @@ impl AreaResults {
             all.add(Area::Delivery, &Owner::Cluster, Status::unknown(missing));
         }
 
-        // One voter is a trial. Two stop more often than one, and are usually what is left of three.
+        // One voter is a trial. Two stop more often than one, and are usually the rest of three.
         if status.nodes.iter().filter(|node| node.voter).count() == 2 {
             all.add(Area::Quorum, &Owner::Cluster, Problem::TwoVoters);
         }

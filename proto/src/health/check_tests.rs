@@ -69,7 +69,23 @@ fn site() -> GetClusterStatusResponse {
             in_force: 2,
             ..v1::RouteCounts::default()
         }),
+        delivery: Some(v1::ClusterDelivery {
+            has_routes: true,
+            ..v1::ClusterDelivery::default()
+        }),
         ..GetClusterStatusResponse::default()
+    }
+}
+
+fn delivery(status: &mut GetClusterStatusResponse) -> &mut v1::ClusterDelivery {
+    status.delivery.as_mut().unwrap()
+}
+
+fn failing_route() -> v1::RouteDelivery {
+    v1::RouteDelivery {
+        state: v1::DeliveryState::Failing.into(),
+        used: true,
+        ..v1::RouteDelivery::default()
     }
 }
 
@@ -104,6 +120,15 @@ fn each_problem_fails_its_own_area() {
     });
     check("routes bad", |status| {
         status.route_counts.as_mut().unwrap().failed = 1
+    });
+    check("quorum warning", |status| status.nodes.truncate(2));
+    check("delivery bad", |status| {
+        delivery(status).routes.push(failing_route())
+    });
+    check("delivery warning", |status| {
+        delivery(status)
+            .spare_faults
+            .push(v1::SpareFault::default())
     });
     check("disks bad", |status| report(status).disks = disks(0));
     check("ledgers bad", |status| {
@@ -144,6 +169,10 @@ fn a_gateway_s_fault_fails_the_gateways_unless_it_is_a_risk_of_another_area() {
 #[test]
 fn what_was_not_seen_is_unknown() {
     check("quorum bad, routes unknown", |status| status.health = None);
+    check("delivery unknown", |status| status.delivery = None);
+    check("delivery unknown", |status| {
+        delivery(status).unreported.push("core-1".to_owned())
+    });
     check("seals unknown", |status| status.seal_status = None);
     check("routes unknown", |status| status.route_counts = None);
     check("routes unknown", |status| {
@@ -165,6 +194,16 @@ fn what_was_not_seen_is_unknown() {
 fn what_the_site_does_not_use_passes() {
     check("routes unused", |status| {
         status.route_counts = Some(v1::RouteCounts::default())
+    });
+    check("delivery unused", |status| {
+        delivery(status).has_routes = false
+    });
+    check("", |status| {
+        let absent = v1::RouteDelivery {
+            absent: true,
+            ..failing_route()
+        };
+        delivery(status).routes.push(absent);
     });
     check("ledgers unused", |status| {
         report(status).set_ledger(LedgerState::NoArchive)

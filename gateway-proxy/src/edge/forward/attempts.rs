@@ -196,7 +196,6 @@ impl ForwardToCore {
         let mut resume = ResumeClient::new(pool, open).with_alternatives(&self.cores);
         let taps = record.open(connection.first_bytes.taps(), Some(&pool.core().id));
         let counted_at_core = pool.connector().health().count_flow();
-
         let mut path = PathUse::new(self.cores.tracker(), core.path);
 
         // If the core was revoked since the handshake, the tunnel is treated as lost.
@@ -241,12 +240,9 @@ impl ForwardToCore {
             TunnelReuse::Closed => {}
         }
 
-        if let FlowEnd::NoAnswer = report.ending {
-            pool.connector().health().suspect(started_at);
-        }
         // An older core without UDP support closes the tunnel, but is still healthy for TCP.
         if !may_lack_udp(open.protocol, &report) {
-            update_health(pool, &report, made, reused);
+            update_health(pool, &report, made, reused, started_at);
         }
 
         let cause = failure_of(&report, path.is_peer_failing(), started_at);
@@ -270,7 +266,17 @@ fn may_lack_udp(protocol: Protocol, report: &FlowResult) -> bool {
 }
 
 /// Takes note of what the flow's end says of its core.
-fn update_health(pool: &TunnelPool, report: &FlowResult, made: TunnelGeneration, reused: bool) {
+fn update_health(
+    pool: &TunnelPool,
+    report: &FlowResult,
+    made: TunnelGeneration,
+    reused: bool,
+    began: Instant,
+) {
+    if let FlowEnd::NoAnswer = report.ending {
+        pool.connector().health().suspect(began);
+    }
+
     let is_expired = report.ending.is_expiry()
         || matches!(&report.ending, FlowEnd::TunnelLost(error) if error.is_expiry());
     if is_expired || report.answered {
@@ -335,20 +341,15 @@ enum AttemptOutcome {
 /// Chooses between two cores' results: a refusal by a reachable core takes precedence over a core
 /// that is unreachable, and one that may end over one that stays, so that the flow can be held.
 fn more_relevant(former: Option<FlowResult>, report: FlowResult) -> FlowResult {
-    let is_final = |it: &FlowResult| {
-        matches!(
-            it.ending,
-            FlowEnd::Rejected {
-                retryable: false,
-                ..
-            }
-        )
-    };
     match former {
         Some(former) if is_final(&former) && !plaintext::was_never_sent(&report) => report,
         Some(former) if !plaintext::was_never_sent(&former) => former,
         Some(_) | None => report,
     }
+}
+
+fn is_final(result: &FlowResult) -> bool {
+    matches!(result.ending, FlowEnd::Rejected { retryable, .. } if !retryable)
 }
 
 /// Queues the OPEN of the tunnel's next flow.

@@ -21,12 +21,11 @@ use super::{bind, host_name, now_ms, poll_batch};
 use crate::admission::refusal::RejectReason;
 use crate::buffers::Buffer;
 use crate::config::AddressKind;
-use crate::delivery::ServerContact;
+use crate::delivery::{Reach, ServerContact};
 use crate::drain::Drain;
 use crate::firewall::used_sources;
 use crate::limits::{ANSWER_PORT_TIMEOUT, TRACE_PORT_MIN, UDP_IDLE_TIMEOUT_MS};
 use crate::socket::return_path::ReturnPath;
-use crate::tunnel::frame::Reach;
 
 pub(crate) struct Session {
     socket: SessionSocket,
@@ -59,7 +58,7 @@ enum SessionSocket {
     Connected {
         socket: tokio::net::UdpSocket,
         counted_drops: u32,
-        options: SessionOptions,
+        options: Box<SessionOptions>,
         _lookups: DropGuard,
     },
 }
@@ -160,7 +159,7 @@ impl Session {
             socket: SessionSocket::Connected {
                 socket: tokio::net::UdpSocket::from_std(socket)?,
                 counted_drops: 0,
-                options,
+                options: Box::new(options),
                 _lookups: lookups,
             },
             peer,

@@ -20,8 +20,8 @@ pub(crate) struct CheckArguments {
     /// Show a verdict for each area, and exit with 1 unless all is well. What is unknown fails.
     #[arg(long)]
     check: bool,
-    /// Check only these areas: quorum, seals, gateways, routes, delivery, firewalls, backups, disks,
-    /// ledgers, versions, collector.
+    /// Check only these areas: quorum, seals, gateways, routes, delivery, firewalls, backups,
+    /// disks, ledgers, versions, collector.
     #[arg(long, value_name = "AREA", requires = "check")]
     #[arg(value_delimiter = ',', value_parser = parse_area)]
     only: Vec<Area>,
