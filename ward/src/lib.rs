@@ -95,6 +95,7 @@ mod notices;
 mod offline_allowance;
 mod out_file;
 mod output;
+mod plain_text_end;
 pub(crate) mod ports;
 mod progress;
 mod protected_key;

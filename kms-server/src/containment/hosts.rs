@@ -16,6 +16,7 @@ pub(crate) struct Pending {
 }
 
 /// A host that may not know an order.
+#[derive(Clone)]
 pub(super) struct Unconfirmed<'a> {
     pub(super) gateway_id: &'a str,
     pub(super) kind: HostKind,
@@ -43,9 +44,7 @@ pub(super) fn spare_one_end(
     let device_id = &order.device_id;
 
     let may_be_core = |host: &Unconfirmed<'_>| host.role(index) != Some(GatewayRole::Edge);
-    let may_serve = |host: &Unconfirmed<'_>| {
-        host.role(index) != Some(GatewayRole::Core) && may_have_key(index, host.gateway_id, order)
-    };
+    let may_serve = |host: &Unconfirmed<'_>| host.may_serve(index, order);
 
     let have_cores_confirmed = index.cores().next().is_some() && !hosts.iter().any(may_be_core);
     let have_edges_confirmed = has_confirming_edge(index, order) && !hosts.iter().any(may_serve);
@@ -56,6 +55,22 @@ pub(super) fn spare_one_end(
             may_bypass || host.kind == HostKind::FormerBox
         });
     }
+}
+
+/// The edges among `hosts` that may not know that the device's order for plain text has ended.
+pub(super) fn with_ended_plain_text<'a>(
+    index: &Index,
+    order: &ContainmentRecord,
+    hosts: &[Unconfirmed<'a>],
+) -> Vec<Unconfirmed<'a>> {
+    let device_id = &order.device_id;
+    if !(1..u64::MAX).contains(&index.plain_text_end(device_id)) {
+        return Vec::new();
+    }
+
+    let edges = hosts.iter().filter(|host| host.may_serve(index, order));
+    let unaware = edges.filter(|host| host.may_send_plain_text(index, device_id));
+    unaware.cloned().collect()
 }
 
 /// Without an order nobody waits for this epoch. It is then used to learn that every host knows of
@@ -89,6 +104,10 @@ impl Unconfirmed<'_> {
             HostKind::Present => Some(index.tunnel_end(self.gateway_id)),
             HostKind::Former | HostKind::FormerBox => index.former_role(self.gateway_id),
         }
+    }
+
+    fn may_serve(&self, index: &Index, order: &ContainmentRecord) -> bool {
+        self.role(index) != Some(GatewayRole::Core) && may_have_key(index, self.gateway_id, order)
     }
 
     fn may_send_plain_text(&self, index: &Index, device_id: &str) -> bool {

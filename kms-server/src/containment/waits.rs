@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use common::offline_allowance::NO_LIMIT_S;
 use routes::UNLIMITED_WAIT;
 
-use super::hosts::{HostKind, Pending, Unconfirmed, spare_one_end};
+use super::hosts::{HostKind, Pending, Unconfirmed, spare_one_end, with_ended_plain_text};
 use crate::state::{
     ALLOWANCE_DEFAULT_S, ContainLevel, ContainmentRecord, FORMAT_NO_LIMIT, Index, RevokedGateway,
 };
@@ -26,6 +26,8 @@ pub(crate) struct Progress {
     /// Whether it does without hosts that have not confirmed it, since the other end of their
     /// tunnels has.
     pub(crate) is_by_one_end: bool,
+    /// The edges that have not confirmed the end of an order for plain text.
+    pub(crate) plain_text_edges: Vec<Pending>,
 }
 
 pub(crate) struct PendingContainments {
@@ -91,6 +93,7 @@ impl PendingContainments {
         Progress {
             is_by_one_end: hosts.len() < unconfirmed,
             pending: by_gateway(&hosts),
+            plain_text_edges: by_gateway(&with_ended_plain_text(index, &order, &hosts)),
             stated_by: Vec::from_iter(stated_by),
         }
     }

@@ -66,6 +66,7 @@ mod mistyped;
 mod monitoring;
 mod nodes;
 mod paths;
+mod plain_text;
 mod policies;
 mod program;
 mod questions;

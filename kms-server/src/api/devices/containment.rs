@@ -385,7 +385,8 @@ fn observe(node: &NodeContext, device_id: &str) -> ObservedContainment {
         let progress = node.order_progress(index, term, device_id);
         let pending = match order.level {
             // A release needs no wait: a gateway that does not know of it still blocks the device.
-            ContainLevel::None => Vec::new(),
+            // An edge that does not know of the end of plain text still sends it.
+            ContainLevel::None => progress.plain_text_edges,
             ContainLevel::Observe
             | ContainLevel::Restrict
             | ContainLevel::Isolate

@@ -24,6 +24,7 @@ use crate::error::{Failure, Reason};
 use crate::local_order_text;
 use crate::notices::print_warnings;
 use crate::output::print_note;
+use crate::plain_text_end;
 
 /// Contains devices, and waits as long as was asked.
 pub(super) async fn contain(
@@ -265,6 +266,7 @@ pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentVie
     let (mut report, containment_history): (ReportView, _) = match detail {
         Ok(mut detail) => {
             warnings.extend(bypass_notes(id, &detail.bypassed_routes));
+            warnings.extend(plain_text_end::pending_warning(&detail.report));
             detail.report.device.inventory = device.inventory;
             (
                 (detail.report, detail.stated_by).into(),

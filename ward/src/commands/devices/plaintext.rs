@@ -15,10 +15,11 @@ use serde::Serialize;
 
 use super::arguments::DeviceArguments;
 use crate::duration;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::new_policy::{quoted, warn_of_early_end};
 use crate::output::{Output, print_note};
-use crate::time::shown_again;
+use crate::plain_text_end::{CONFIRMATION_WAIT, PlainTextEnd, PlainTextOrder};
+use crate::time::{shown, shown_again};
 
 /// Which device, how long, why; or no longer.
 #[derive(Args, Debug)]
@@ -34,6 +35,18 @@ pub(crate) struct PlainArguments {
     /// End the order that is in force. One operator is enough.
     #[arg(long, conflicts_with_all = ["ttl", "reason"])]
     pub(crate) end: bool,
+    /// With --end: wait at most this many seconds for the edge [default without a value: 10], and
+    /// exit with 1 unless it has confirmed the end.
+    #[arg(
+        long,
+        conflicts_with_all = ["ttl", "reason"],
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "10",
+        value_parser = clap::value_parser!(u32).range(1..=100_000)
+    )]
+    wait: Option<u32>,
 }
 
 fn plaintext_ttl(text: &str) -> Result<Duration, &'static str> {
@@ -47,30 +60,97 @@ pub(super) struct PlainView {
     policy: String,
     /// Empty when it has ended.
     until: String,
+    /// Only with `--end`.
+    #[serde(flatten)]
+    end: Option<PlainTextEnd>,
+}
+
+impl PlainView {
+    /// Fails if `--wait` was given, and the end is not confirmed.
+    pub(super) fn check(&self, arguments: &PlainArguments) -> Result<(), Failure> {
+        let is_confirmed = self
+            .end
+            .as_ref()
+            .is_none_or(|end| end.complete == Some(true));
+        if is_confirmed || arguments.wait.is_none() {
+            return Ok(());
+        }
+
+        let sentence = format!(
+            "the end is recorded, and not confirmed; check with `ward device show {}`",
+            self.device_id
+        );
+        Err(Failure::new(Reason::DEADLINE, sentence))
+    }
 }
 
 /// Puts the order, or ends it.
 pub(super) async fn run(client: &Client, arguments: &PlainArguments) -> Result<PlainView, Failure> {
     let device = arguments.device.id.as_str();
-    let policy = plain_order_id(device);
-    let until = if arguments.end {
-        client.delete_policy(&policy).await?;
-        String::new()
-    } else {
-        // An order for none would be approved by somebody, and permit nothing.
-        client.describe_device(device).await?;
-        let reason = arguments.reason.as_deref().unwrap_or_default();
-        let text = text(&policy, device, reason);
-        let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
-        let put = client.put_ending_policy(&policy, &text, ttl).await?;
-        warn_of_early_end(&put, Some(ttl));
-        put.ends_ms.map(rfc3339_or_unknown).unwrap_or_default()
-    };
-    Ok(PlainView {
+    let mut view = PlainView {
         device_id: device.to_owned(),
-        policy,
-        until,
-    })
+        policy: plain_order_id(device),
+        until: String::new(),
+        end: None,
+    };
+
+    if arguments.end {
+        view.end = Some(Box::pin(end(client, arguments)).await?);
+    } else {
+        let ends_ms = Box::pin(put(client, arguments)).await?;
+        view.until = ends_ms.map(rfc3339_or_unknown).unwrap_or_default();
+    }
+    Ok(view)
+}
+
+/// Returns when the order ends.
+async fn put(client: &Client, arguments: &PlainArguments) -> Result<Option<u64>, Failure> {
+    let device = arguments.device.id.as_str();
+    let policy = plain_order_id(device);
+
+    // An order for none would be approved by somebody, and permit nothing.
+    client.describe_device(device).await?;
+    let former = client.describe_policy(&policy).await.ok();
+
+    let reason = arguments.reason.as_deref().unwrap_or_default();
+    let text = text(&policy, device, reason);
+    let ttl = arguments.ttl.unwrap_or(Duration::ZERO);
+    let put = client.put_ending_policy(&policy, &text, ttl).await?;
+    warn_of_early_end(&put, Some(ttl));
+
+    let former_ends_ms = former.and_then(|former| former.ends_ms);
+    if let Some(ends_ms) = former_ends_ms.filter(|_| former_ends_ms > put.ends_ms) {
+        print_note(format_args!(
+            "warning: an edge that is cut off from the KMS follows the former order until {}",
+            shown(ends_ms)
+        ));
+    }
+    Ok(put.ends_ms)
+}
+
+async fn end(client: &Client, arguments: &PlainArguments) -> Result<PlainTextEnd, Failure> {
+    let device = arguments.device.id.as_str();
+    let order = PlainTextOrder::of_device(client, device).await;
+    let timeout = arguments
+        .wait
+        .map(|seconds| Duration::from_secs(seconds.into()));
+
+    match client.delete_policy(&plain_order_id(device)).await {
+        Ok(_) => Ok(order
+            .wait_for_end(client, timeout.unwrap_or(CONFIRMATION_WAIT))
+            .await),
+        Err(error) if error.reason() == KmsReason::InvalidArgument => {
+            // The command is repeated, and "not found" would read as good news.
+            let end = order
+                .wait_for_end(client, timeout.unwrap_or_default())
+                .await;
+            if end.pending.is_empty() {
+                return Err(error.into());
+            }
+            Ok(end)
+        }
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// Until when flows of devices may go in plain text, by the ids of the orders.
@@ -104,8 +184,8 @@ impl Output for PlainView {
     fn text(&self) -> String {
         let device = &self.device_id;
         let until = &self.until;
-        if until.is_empty() {
-            format!("connections of {device} go in plain text no longer\n")
+        if let Some(end) = &self.end {
+            end.sentence(device) + "\n"
         } else {
             format!(
                 "connections of {device} may go in plain text until {}, while no core can carry \

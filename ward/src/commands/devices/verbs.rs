@@ -162,10 +162,8 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
         }
         DeviceVerb::AllowPlaintext(arguments) => {
             let id = arguments.device.id.as_str();
-            print(
-                format,
-                &known(client, id, plaintext::run(client, &arguments)).await?,
-            )
+            let view = known(client, id, plaintext::run(client, &arguments)).await?;
+            print(format, &view).and_then(|()| view.check(&arguments))
         }
         DeviceVerb::Edit(arguments) => {
             let id = arguments.device.id.as_str();

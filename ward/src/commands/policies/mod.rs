@@ -12,6 +12,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use kms_client::Client;
 use kms_client::model::Policy;
+use routes::flow_policy::CONNECT_PLAIN;
 use serde::Serialize;
 
 use self::explain::ExplainArguments;
@@ -24,7 +25,8 @@ use crate::critical_devices::IncludeOption;
 use crate::error::Failure;
 use crate::lockout_option::LockoutOption;
 use crate::new_policy::{put_text, ttl, warn};
-use crate::output::{Format, Output, line, print, stored};
+use crate::output::{Format, Output, line, print, print_note, stored};
+use crate::plain_text_end::{CONFIRMATION_WAIT, PlainTextOrder};
 use crate::text::Table;
 use crate::time::shown;
 
@@ -121,7 +123,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: PolicyVerb) -> Result<(), 
             include,
         } => {
             let client = include.apply(&lockout.apply(&client(global)?));
-            client.delete_policy(&which.id).await?;
+            Box::pin(remove(&client, &which.id)).await?;
             print(global.format(), &DeletedView { id: which.id })
         }
         PolicyVerb::Grant(arguments) => {
@@ -157,7 +159,28 @@ async fn put(
 ) -> Result<Policy, Failure> {
     let (id, text) = read(&arguments.file, arguments.id)?;
     let client = arguments.include.apply(&arguments.lockout.apply(client));
-    put_text(global, &client, &id, &text, arguments.ttl).await
+    let policy = put_text(global, &client, &id, &text, arguments.ttl).await?;
+
+    if text.contains(CONNECT_PLAIN) {
+        print_note(
+            "warning: an edge that is cut off from the KMS follows its former orders for plain \
+             text until they end",
+        );
+    }
+    Ok(policy)
+}
+
+async fn remove(client: &Client, id: &str) -> Result<(), Failure> {
+    let order = PlainTextOrder::of_policy(client, id).await;
+    client.delete_policy(id).await?;
+
+    if let Some(order) = order {
+        let end = order.wait_for_end(client, CONFIRMATION_WAIT).await;
+        if end.complete != Some(true) {
+            print_note(format_args!("warning: {}", end.sentence(order.device_id())));
+        }
+    }
+    Ok(())
 }
 
 /// The answer to a deletion.

@@ -131,6 +131,28 @@ fn an_edge_is_waited_for_until_it_has_confirmed_the_end_of_plain_text() {
 }
 
 #[test]
+fn the_end_of_plain_text_is_pending_only_at_the_edge_of_the_device() {
+    let waits = PendingContainments::new(LEASE);
+    let now = sys::clock::monotonic();
+    let edges = |index: &Index| waits.progress(index, 1, "mon-1", now).plain_text_edges;
+
+    let mut index = site();
+    let released = Record::Containment(Box::new(ContainmentRecord {
+        epoch: 2,
+        ..ContainmentRecord::initial("mon-1", NO_LIMIT_S)
+    }));
+    index.put(RecordId::Containment("mon-1".to_owned()), Some(released));
+    assert_eq!(edges(&index), []);
+
+    let end = RecordId::PlainTextEnd("mon-1".to_owned());
+    index.put(end, Some(Record::PlainTextEnd(2)));
+    assert_eq!(ids(&edges(&index)), ["edge-1"]);
+
+    acknowledge(&mut index, "edge-1", 2);
+    assert_eq!(edges(&index), []);
+}
+
+#[test]
 fn former_hosts_at_both_ends_keep_an_order_pending_and_are_not_forgotten() {
     let without = |revoked: &[&str]| {
         let mut index = site();
