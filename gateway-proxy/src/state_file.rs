@@ -22,6 +22,13 @@ pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// One line that names the file. The errors of TOML quote the file on further lines.
+pub(crate) fn unreadable(path: &Path, error: &io::Error) -> String {
+    let error = error.to_string();
+    let cause = error.lines().next().unwrap_or_default();
+    format!("{} cannot be read ({cause})", path.display())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

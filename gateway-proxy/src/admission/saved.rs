@@ -177,12 +177,18 @@ impl SavedStateFile {
     /// The saved state. Empty where it cannot be read: nothing is forwarded then before the KMS has
     /// answered.
     pub fn load(&self) -> SavedState {
+        self.load_or_report(|_| {})
+    }
+
+    /// As [`Self::load`]. If the file cannot be read, `report` gets a line that names it.
+    pub fn load_or_report(&self, report: impl FnOnce(String)) -> SavedState {
         match self.read() {
             Ok(Some(saved)) => saved,
             Ok(None) => SavedState::default(),
             Err(error) => {
                 tracing::warn!(%error, path = %self.path.display(),
                     "saved containment state not readable; waiting for the KMS");
+                report(crate::state_file::unreadable(&self.path, &error));
                 SavedState::default()
             }
         }

@@ -113,7 +113,10 @@ impl ContainmentSync {
     /// Loads the saved state, where nothing newer is known: at the start, and once a predecessor
     /// has stopped acknowledging. What that acknowledged was saved before.
     pub(super) fn load_saved(&self) {
-        self.follower.apply_saved(self.state_writer.store.load());
+        let report = |problem| self.health().set_unreadable_orders(problem);
+        let saved = self.state_writer.store.load_or_report(report);
+        self.follower.apply_saved(saved);
+
         let device_table = self.device_table();
         // The saved state of a device whose lease has ended lets nothing pass.
         let served = self.state_writer.served.load();

@@ -15,6 +15,7 @@ mod stores;
 #[cfg(test)]
 mod tests;
 mod time_left;
+mod unreadable;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -74,6 +75,10 @@ struct Shared {
     state_fault: ArcSwapOption<String>,
     /// Why the orders could not be saved at the last attempt.
     save_failure: ArcSwapOption<String>,
+    /// Why the saved routes cannot be read, until the KMS has sent others.
+    unreadable_routes: ArcSwapOption<String>,
+    /// Why the saved orders could not be read at the start.
+    unreadable_orders: ArcSwapOption<String>,
     archive_without_store: AtomicBool,
     devices_without_payloads: ArcSwap<Vec<String>>,
     data_keys: ArcSwapOption<KmsDataKeys>,
@@ -121,6 +126,8 @@ impl Health {
             archive: ArcSwapOption::empty(),
             state_fault: ArcSwapOption::empty(),
             save_failure: ArcSwapOption::empty(),
+            unreadable_routes: ArcSwapOption::empty(),
+            unreadable_orders: ArcSwapOption::empty(),
             archive_without_store: AtomicBool::new(false),
             devices_without_payloads: ArcSwap::default(),
             data_keys: ArcSwapOption::empty(),
@@ -271,6 +278,9 @@ impl Health {
             let cause = match self.0.device_table.leave(device) {
                 _ if firewall.is_some() => firewall,
                 Leave::Forbidden => continue,
+                Leave::Unknown if self.unreadable_orders().is_some() => {
+                    Some(Cause::StateUnreadable)
+                }
                 Leave::Unknown => {
                     concerned.entry(Cause::Unknown).or_default().push(device);
                     continue;
@@ -291,13 +301,13 @@ impl Health {
                 concerned.entry(cause).or_default().push(device);
             }
         }
-        let works = expected == 0 || (unserved < expected && unarchived < expected);
-        let mut state = self.0.progress.state();
-        if state == GatewayState::Ready && !works {
-            state = GatewayState::NotReady;
-        } else if state == GatewayState::Ready {
-            state = self.floating_state(expected == 0 && concerned.contains_key(&Cause::Unknown));
-        }
+        let lost = self.devices_with_lost_routes();
+        let is_idle = !self.add_unreadable_state(&mut concerned, &lost) && expected == 0;
+        let works = is_idle || (unserved < expected && unarchived < expected);
+        let state = self.state(
+            works,
+            expected == 0 && concerned.contains_key(&Cause::Unknown),
+        );
         let faults = self.faults(concerned);
         let lease_end = self.0.device_table.lease().until();
         let is_offline = no_lease.is_some() || lease_end < Some(sys::clock::boottime());
@@ -305,8 +315,18 @@ impl Health {
             readiness: readiness(state, expected - unserved, &faults),
             time_left: is_offline.then(|| self.time_left()).flatten(),
             state,
-            devices: devices.len(),
+            devices: devices.len() + lost.len(),
             faults,
+        }
+    }
+
+    fn state(&self, works: bool, has_only_unknown_devices: bool) -> GatewayState {
+        match self.0.progress.state() {
+            GatewayState::Ready if works => self.floating_state(has_only_unknown_devices),
+            GatewayState::Ready => GatewayState::NotReady,
+            other @ (GatewayState::Starting | GatewayState::NotReady | GatewayState::Stopping) => {
+                other
+            }
         }
     }
 
@@ -508,6 +528,12 @@ impl Health {
         match (cause, no_lease.as_ref()) {
             (Cause::Revoked | Cause::NoLease, Some(refused)) => {
                 format!("the KMS grants no lease: {}", refused.sentence)
+            }
+            (Cause::StateUnreadable, _) => self.unreadable_sentence(),
+            (Cause::Unknown, _) if !self.0.device_table.lease().was_granted() => {
+                "the KMS has not answered yet, and nothing is saved about them; check that its \
+                 nodes run, and the network to them"
+                    .to_owned()
             }
             (Cause::Firewall(RulesFault::SomeDropped | RulesFault::AllDropped), _) => {
                 let remedy = cause.explanation();

@@ -4,6 +4,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
 use archive::reader::S3Store;
+use gateway_proxy::admission::SavedStateFile;
 use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
 use gateway_proxy::config::{AddressKind, Config, ConfigDiff, LoadedConfig, SavedRoutes};
 use gateway_proxy::socket::{self, SocketKind, udp};
@@ -43,6 +44,7 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
     identity(&mut report, &written);
     if written.state_dir.exists() {
         checks::folder(&mut report, "state_dir", &written.state_dir);
+        saved_state(&mut report, &written);
     }
     listeners(&mut report, &written, process(path, &written));
     match written.role {
@@ -117,6 +119,31 @@ fn identity(report: &mut Report, written: &ConfigFile) {
             format!("{} node(s) are known; none was contacted", nodes.len()),
         ),
         Err(error) => report.error("KMS", &error),
+    }
+}
+
+/// Checks what a start without the KMS needs. The gateway starts without it too.
+fn saved_state(report: &mut Report, written: &ConfigFile) {
+    SavedStateFile::new(&written.state_dir)
+        .load_or_report(|finding| report.warn("saved orders", finding, NEEDS_KMS));
+
+    // Those of the settings' own routes are checked with them.
+    let routed = written.routes.iter().map(|route| &route.device);
+    let reverse = written.reverse_routes.iter().map(|route| &route.device);
+    let checked: Vec<_> = routed.chain(reverse).collect();
+
+    let folders = std::fs::read_dir(written.state_dir.join("devices"));
+    for folder in folders.into_iter().flatten().flatten() {
+        let path = folder.path();
+        let dir = IdentityDir::new(&path);
+        if !dir.has_certificate() || checked.iter().any(|device| path.ends_with(device)) {
+            continue;
+        }
+
+        if let Err(error) = dir.load() {
+            let finding = format!("the certificate in {} is unusable: {error}", path.display());
+            report.warn("device certificate", finding, NEEDS_KMS);
+        }
     }
 }
 
@@ -300,7 +327,7 @@ fn cluster_routes(report: &mut Report, config: &Config) {
         Err(error) => {
             let path = SavedRoutes::path(&config.state_dir);
             let finding = format!("{} cannot be read: {error}", path.display());
-            return report.warn(subject, finding, "the gateway gets them from the KMS again");
+            return report.warn(subject, finding, NEEDS_KMS);
         }
     };
     let refusals = saved.merged_with(config).1;
@@ -358,5 +385,7 @@ fn name(report: &mut Report, subject: &str, address: &str) {
 
 /// Who may have a port while the gateway does not run.
 const SYSTEMD: &str = "; if it is systemd, for ward-gateway.socket, this is as it should be";
+
+const NEEDS_KMS: &str = "after a start, its devices are not served until the KMS has replaced it";
 
 const NAME: &str = "check the name, /etc/hosts and the name server, or write an address";

@@ -92,6 +92,7 @@ mod servers;
 mod service_check;
 mod several_archives;
 mod sign;
+mod state_folder;
 mod store;
 mod sudo;
 mod talk;

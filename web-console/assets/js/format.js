@@ -68,6 +68,7 @@ const REASONS = {
   ARCHIVE_DAMAGED: "its archive has lost files",
   LEDGER_DIVERGED: "its archive differs from what the cluster has recorded",
   STATE_MISSING: "its state folder is not the one that it used before",
+  STATE_UNREADABLE: "its saved routes or orders cannot be read",
   ARCHIVE_STALLED: "the archive cannot be written",
   ANSWER_DROPPED: "answers of the server were dropped",
   BRIDGE_BLOCKED: "a firewall on the box drops traffic that has no route",

@@ -41,7 +41,7 @@ use crate::config::merge::{Entries, Merged, merge};
 use crate::config::{Bounds, Config, CoresState, OwnAddress, Refusal, SavedRoutes};
 use crate::firewall::{RequiredRules, spares};
 use crate::socket::InheritedListeners;
-use crate::{telemetry, undone};
+use crate::{state_file, telemetry, undone};
 
 /// A gateway whose devices, servers and KMS are on its own machine, as under `ward up`. These are
 /// flags and no settings: a settings file that is copied to another host cannot lift the ban.
@@ -68,6 +68,8 @@ pub(super) struct ClusterRoutes {
     current: SavedRoutes,
     /// What a restart would find.
     on_disk: SavedRoutes,
+    /// Why the file could not be read at the start.
+    load_problem: Option<String>,
     /// Those that the entries in force were checked against.
     bounds: Option<Arc<Bounds>>,
     refusals: BTreeMap<EntryName, Refusal>,
@@ -101,9 +103,12 @@ pub(super) struct RoutePlan {
 impl ClusterRoutes {
     /// Begins with what was saved. Nothing of it is in force before the first plan.
     pub(super) fn load(state_dir: &Path, machine: OneMachine) -> Self {
+        let mut load_problem = None;
         let saved = SavedRoutes::load(state_dir).unwrap_or_else(|error| {
-            tracing::warn!(%error, path = %SavedRoutes::path(state_dir).display(),
+            let path = SavedRoutes::path(state_dir);
+            tracing::warn!(%error, path = %path.display(),
                 "saved routes of the cluster not readable; waiting for the KMS");
+            load_problem = Some(state_file::unreadable(&path, &error));
             SavedRoutes::default()
         });
         Self {
@@ -111,6 +116,7 @@ impl ClusterRoutes {
             revision: None,
             current: saved.clone(),
             on_disk: saved,
+            load_problem,
             bounds: None,
             refusals: BTreeMap::new(),
             has_new_table: false,
@@ -284,12 +290,7 @@ impl ClusterRoutes {
             required_since: self.required_since,
             settings: Arc::clone(&self.settings),
         };
-        health.set_unrouted(outcome.unrouted());
-        health.set_unguarded(self.unguarded_devices());
-        // Earlier versions saved no generation.
-        if self.current.generation.is_some() || !outcome.applied.is_empty() {
-            health.set_has_route_table();
-        }
+        self.update_health(health, &outcome);
         let checked = outcome.with_firewall_errors();
         telemetry::cluster_routes(
             checked.applied.len(),
@@ -302,6 +303,20 @@ impl ClusterRoutes {
 
     fn unguarded_devices(&self) -> HashSet<DeviceId> {
         &self.unguarded | &self.server_names.unresolved_devices(&self.current.in_force)
+    }
+
+    fn update_health(&self, health: &Health, outcome: &Outcome) {
+        health.set_unrouted(outcome.unrouted());
+        health.set_unguarded(self.unguarded_devices());
+
+        // Earlier versions saved no generation.
+        if self.current.generation.is_some() || !outcome.applied.is_empty() {
+            health.set_has_route_table();
+        }
+
+        // Without bounds, the file had nothing that could be in force.
+        let lacks_table = self.revision.is_none() && self.bounds.is_some();
+        health.set_unreadable_routes(self.load_problem.clone().filter(|_| lacks_table));
     }
 
     /// Ends the flows that were ordered to, and says what is still under way.

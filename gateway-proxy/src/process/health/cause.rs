@@ -29,6 +29,8 @@ pub(super) enum Cause {
     LedgerDiverged,
     StateMissing,
     StateNotSaved,
+    /// The saved routes or orders cannot be read, and the KMS has not replaced them.
+    StateUnreadable,
     StaleAddress,
     /// A floating address cannot move to or from this host.
     NoFailover,
@@ -39,7 +41,7 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 34] = [
+    pub(super) const ALL: [Self; 35] = [
         Self::NoSpare,
         Self::UnguardedServer,
         Self::ArchiveMissing,
@@ -47,6 +49,7 @@ impl Cause {
         Self::LedgerDiverged,
         Self::StateMissing,
         Self::StateNotSaved,
+        Self::StateUnreadable,
         Self::NoBackstop,
         Self::NoFailover,
         Self::BridgeBlocked,
@@ -86,6 +89,7 @@ impl Cause {
                 | RulesFault::Bridge(_)
                 | RulesFault::AllDropped,
             )
+            | Self::StateUnreadable
             | Self::NoLease
             | Self::Unknown
             | Self::NoCertificate
@@ -133,6 +137,7 @@ impl Cause {
             Self::LedgerDiverged => routes::LEDGER_DIVERGED,
             Self::StateMissing => "STATE_MISSING",
             Self::StateNotSaved => "STATE_NOT_SAVED",
+            Self::StateUnreadable => "STATE_UNREADABLE",
             Self::NoLease => "NO_LEASE",
             Self::Unknown => "DEVICE_NOT_FOUND",
             Self::NoCertificate => "NO_CERTIFICATE",
@@ -181,9 +186,7 @@ impl Cause {
                 "the KMS was unreachable for longer than their offline allowance; check that its \
                     nodes run, and the network to them"
             }
-            Self::Unknown => {
-                "the KMS does not know them; enrol them, or correct their names in the settings"
-            }
+            Self::Unknown => NOT_ENROLLED,
             Self::NoCertificate => {
                 "they have no valid certificate yet; check that they are enrolled at this edge, \
                     and the log"
@@ -208,6 +211,7 @@ impl Cause {
             Self::NoSpare => NO_SPARE,
             Self::UnguardedServer => UNGUARDED_SERVER,
             Self::ArchiveMissing | Self::StateMissing | Self::StateNotSaved => SEE_STORES,
+            Self::StateUnreadable => NEEDS_KMS,
             Self::ArchiveDamaged => "the archive has lost files; see `ward archive verify`",
             Self::LedgerDiverged => "see `ward archive verify`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
@@ -237,6 +241,10 @@ const NO_SPARE: &str = "a service of theirs has `keep_source`, so only this core
 const UNGUARDED_SERVER: &str = "this box cannot look up the host name of their server, or listen \
     at all its addresses, so they may reach it unencrypted; check the box's name server, bounds \
     and log";
+const NEEDS_KMS: &str =
+    "only the KMS can replace that; check that its nodes run, and the network to them";
+const NOT_ENROLLED: &str =
+    "the KMS does not know them; enrol them, or correct their names in the settings";
 const SEE_STORES: &str = "see `ward store list` on its host";
 
 pub(super) const NOT_SERVED: &str = "not_served";

@@ -1,0 +1,110 @@
+//! An edge whose state folder is damaged, full or read-only.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::{Child, Output, Stdio};
+
+use serde_json::Value;
+
+use crate::gateways::echo;
+use crate::harness::{Stack, free_address, wait_for};
+use crate::routes::{json_of, run};
+use crate::typing::assert_prints;
+
+/// An edge that runs without `ward up`.
+struct Edge(Child);
+
+impl Edge {
+    fn start(stack: &Stack) -> Self {
+        let mut command = stack.verb(&["gateway", "--one-machine", "--config"]);
+        command.arg(file(stack, "gateway.toml"));
+        Self(command.stderr(Stdio::null()).spawn().unwrap())
+    }
+}
+
+impl Drop for Edge {
+    fn drop(&mut self) {
+        self.0.kill().unwrap_or_default();
+        self.0.wait().unwrap();
+    }
+}
+
+/// A cluster that has served `mon-1` by a route of the cluster.
+fn stopped_site() -> Stack {
+    let mut stack = Stack::up(&["--nodes", "1"]);
+    let service = format!("lab --protocol tcp --upstream {}", echo());
+    let route = format!("--service lab --listen {} --from any", free_address());
+    json_of(&stack, &format!("service add {service} --wait=60"));
+    json_of(&stack, &format!("route add mon-1 {route} --wait=60"));
+
+    wait_for("the saved orders", || {
+        let saved = fs::read_to_string(file(&stack, "containment.toml")).ok()?;
+        saved.contains("mon-1").then_some(())
+    });
+    stack.stop();
+    stack
+}
+
+fn file(stack: &Stack, name: &str) -> PathBuf {
+    stack.dir().join("edge").join(name)
+}
+
+fn at_edge(stack: &Stack, command: &str) -> Output {
+    let config = file(stack, "gateway.toml");
+    run(
+        stack,
+        &format!("gateway {command} --config {}", config.display()),
+    )
+}
+
+fn status_in_state(stack: &Stack, state: &str) -> Value {
+    wait_for(&format!("the edge to be {state}"), || {
+        let output = at_edge(stack, "status --output json");
+        let status: Value = serde_json::from_slice(&output.stdout).ok()?;
+        (status["state"] == state).then_some(status)
+    })
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn an_edge_with_a_damaged_file_is_not_ready_until_the_kms_has_replaced_it() {
+    let mut stack = stopped_site();
+
+    // A gateway that knows no orders does not finish its start.
+    for (name, state) in [
+        ("routes.json", "not_ready"),
+        ("containment.toml", "starting"),
+    ] {
+        fs::write(file(&stack, name), "").unwrap();
+        let edge = Edge::start(&stack);
+        let status = status_in_state(&stack, state);
+        drop(edge);
+
+        let fault = &status["faults"][0];
+        assert_eq!(fault["reason"], "STATE_UNREADABLE", "{status}");
+        assert_eq!(fault["names"][0], "mon-1");
+        assert!(fault["sentence"].as_str().unwrap().contains(name));
+
+        stack.start();
+        wait_for("the fault to end", || {
+            let status = status_in_state(&stack, "ready");
+            let saved = fs::read_to_string(file(&stack, name)).ok()?;
+            let has_faults = status["faults"].get(0).is_some();
+            (!has_faults && saved.contains("mon-1")).then_some(())
+        });
+        stack.stop();
+    }
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn the_check_names_damaged_orders_and_certificates() {
+    let stack = stopped_site();
+    for name in ["containment.toml", "devices/mon-1/cert.pem"] {
+        assert!(file(&stack, name).exists(), "{name}");
+        fs::write(file(&stack, name), "").unwrap();
+    }
+
+    let findings = ["containment.toml cannot be read", "mon-1 is unusable"];
+    assert_prints(at_edge(&stack, "--check"), &findings);
+}
