@@ -6,12 +6,14 @@ mod known_edges;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use common::local_order::{LOCAL_ORDERS_MAX, LocalOrder, LocalOrderKind, OrderChange};
 pub use known_edges::KnownEdges;
 pub(crate) use known_edges::NewTunnels;
 use serde::{Deserialize, Serialize};
-use sys::file::Lock;
+use sys::disk::{Reserve, with_reserve};
+use sys::file::{Lock, is_full};
 
 #[derive(Clone, Debug)]
 pub struct LocalOrdersFile {
@@ -94,14 +96,28 @@ impl LocalOrdersFile {
     }
 
     fn edit(&self, edit: impl FnOnce(&mut Vec<LocalOrder>) -> io::Result<()>) -> io::Result<()> {
+        let _reserve = self.share_reserve();
+
         // Otherwise one of two commands at once would undo the other.
-        let _lock = Lock::acquire(&self.state_dir.join("local-orders.lock"))?;
+        let acquire = || Lock::acquire(&self.state_dir.join("local-orders.lock"));
+        let _lock = with_reserve(&self.state_dir, is_full, acquire)?;
 
         let mut orders = self.load()?.unwrap_or_default();
         edit(&mut orders)?;
 
         let bytes = serde_json::to_vec_pretty(&Written { orders })?;
         sys::file::write_atomic(&self.path(), &bytes, 0o600)
+    }
+
+    /// Lets this process write with the gateway's reserve, whose size is left to the gateway.
+    fn share_reserve(&self) -> Option<Arc<Reserve>> {
+        let path = self.state_dir.join(RESERVE_FILE);
+
+        // Root works in a folder of the gateway's user, where a FIFO would block it.
+        let metadata = path.symlink_metadata().ok()?;
+        metadata
+            .is_file()
+            .then(|| Reserve::shared(path, metadata.len()))
     }
 }
 
@@ -128,6 +144,9 @@ fn change_now(by: &str) -> OrderChange {
         by: by.to_owned(),
     }
 }
+
+/// As `DiskMonitor` names it.
+const RESERVE_FILE: &str = ".reserve";
 
 #[cfg(test)]
 mod tests {

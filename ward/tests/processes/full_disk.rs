@@ -66,7 +66,7 @@ impl SmallDisk {
     }
 
     /// Creates empty files until no inode is left, and returns their folder.
-    fn use_all_inodes(&self) -> PathBuf {
+    pub(crate) fn use_all_inodes(&self) -> PathBuf {
         let dir = self.0.join("empty-files");
         std::fs::create_dir(&dir).unwrap();
         let full = (0..).find_map(|number: u32| File::create(dir.join(number.to_string())).err());

@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::{Child, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::Value;
 
+use crate::full_disk::SmallDisk;
 use crate::gateways::echo;
 use crate::harness::{Stack, free_address, wait_for};
 use crate::routes::{json_of, run};
@@ -107,4 +108,34 @@ fn the_check_names_damaged_orders_and_certificates() {
 
     let findings = ["containment.toml cannot be read", "mon-1 is unusable"];
     assert_prints(at_edge(&stack, "--check"), &findings);
+}
+
+/// Moves the edge's folder to a file system of its own.
+fn on_small_disk(stack: &Stack) -> Option<SmallDisk> {
+    let folder = stack.dir().join("edge");
+    let former = stack.dir().join("edge-before");
+    fs::rename(&folder, &former).unwrap();
+    let disk = SmallDisk::mount(folder.clone())?;
+
+    let copied = Command::new("cp")
+        .arg("-aT")
+        .args([former, folder])
+        .status();
+    assert!(copied.unwrap().success());
+    Some(disk)
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_device_is_isolated_on_a_full_disk() {
+    let stack = stopped_site();
+    let Some(disk) = on_small_disk(&stack) else {
+        return;
+    };
+    disk.fill();
+    disk.use_all_inodes();
+
+    assert_prints(at_edge(&stack, "isolate mon-1"), &["mon-1 is isolated"]);
+    disk.fill();
+    assert_prints(at_edge(&stack, "release mon-1"), &["mon-1 is released"]);
 }
