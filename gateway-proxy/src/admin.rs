@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sys::unix_socket::SocketPath;
 
+pub use crate::admission::PlainTextOrder;
 use crate::edge::core_health::CoreState;
 pub use crate::reporting::ReportingStatus;
 
@@ -111,6 +112,9 @@ pub struct Status {
     /// Those of an edge that go in plain text.
     #[serde(default)]
     pub plain_flows: usize,
+    /// The orders for plain text that an edge follows for its devices.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub plain_text_orders: Vec<PlainTextOrder>,
     /// For how long it may act without hearing of the KMS again, offline allowances not counted.
     pub lease_s: u64,
     /// Of an edge: its cores.
@@ -284,7 +288,7 @@ pub fn send_request<T: DeserializeOwned>(
     // A gateway that hangs must not hang the command that is to find that out.
     if matches!(
         request,
-        Request::Status | Request::Settings | Request::ApplyLocalOrders
+        Request::Status | Request::Flows | Request::Settings | Request::ApplyLocalOrders
     ) {
         stream.set_read_timeout(Some(QUERY_TIMEOUT))?;
     }

@@ -11,8 +11,14 @@ use serde::de::DeserializeOwned;
 
 use crate::error::{Failure, Reason};
 
+/// Includes those of former processes.
 pub(crate) fn flows_of(config: &Path) -> Result<Vec<FlowState>, Failure> {
-    Running::of(config)?.request(&Request::Flows)
+    let gateway = Running::of(config)?;
+    let mut flows: Vec<FlowState> = gateway.request(&Request::Flows)?;
+
+    let former = gateway.request_of_former::<Vec<FlowState>>(&Request::Flows);
+    flows.extend(former.into_iter().flatten());
+    Ok(flows)
 }
 
 /// The gateway that runs on the `state_dir` of some settings.
@@ -45,6 +51,18 @@ impl Running {
             }
             Err(error) => Err(self.connection_error(&error)),
         }
+    }
+
+    /// The answers of the processes that still end their flows after an upgrade.
+    pub(crate) fn request_of_former<T: DeserializeOwned>(&self, request: &Request) -> Vec<T> {
+        let answer = |socket: &PathBuf| match admin::send_request(socket, request) {
+            Ok(AdminResponse::Done(value)) => Some(value),
+            // It has ended meanwhile.
+            Ok(AdminResponse::Refused { .. }) | Err(_) => None,
+        };
+
+        let sockets = admin::predecessors(&self.state_dir).unwrap_or_default();
+        sockets.iter().filter_map(answer).collect()
     }
 
     /// Waits until this process is the gateway. One that cannot be ends by itself.

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use super::cluster_routes::{Outcome, RouteEvent};
 use super::control_plane::{LocalOrderFollower, SharedStatus};
 use super::draining::CHECK_INTERVAL;
-use crate::admin::{self, AdminResponse, MemoryState, Request, SOCKET, Status};
+use crate::admin::{self, AdminResponse, MemoryState, PlainTextOrder, Request, SOCKET, Status};
 use crate::admission::{DeviceTable, OrderId};
 use crate::config::{ConfigDiff, LoadedConfig, RoleConfig};
 use crate::drain::Drain;
@@ -186,6 +186,7 @@ impl AdminState {
             running_s: self.since.elapsed().as_secs(),
             flows: registry::count(),
             plain_flows: registry::plain_count(),
+            plain_text_orders: self.plain_text_orders(&file.meant.role),
             lease_s: until.saturating_sub(sys::clock::boottime()).as_secs(),
             cores: self.cores.states(),
             memory: self.memory(),
@@ -202,6 +203,18 @@ impl AdminState {
             cluster_routes: self.routes.borrow().state(&self.health),
             reporting: self.reporting.load().as_ref().map(|it| it.status()),
         }
+    }
+
+    /// A gateway also gets the orders for devices of other edges.
+    fn plain_text_orders(&self, role: &RoleConfig) -> Vec<PlainTextOrder> {
+        if matches!(role, RoleConfig::Core(_)) {
+            return Vec::new();
+        }
+
+        let routed = self.health.routed_devices();
+        let mut orders = self.device_table.plain_text_orders();
+        orders.retain(|order| routed.iter().any(|id| id.as_str() == order.device));
+        orders
     }
 
     fn memory(&self) -> MemoryState {

@@ -178,6 +178,8 @@ fn isolate_in_a_draining_process(site: &Site) {
     let process = serde_json::from_str::<Value>(&status).unwrap()["process"].as_i64();
     edge.successor = Pid::from_raw(process.unwrap().try_into().unwrap());
 
+    assert!(site.run("edge", "flows").contains("pump-1"));
+
     let mistyped = site.output("edge", "isolate mon-l");
     assert!(String::from_utf8_lossy(&mistyped.stderr).contains("did you mean mon-1?"));
     assert_eq!(refused(&mistyped), "INVALID_ARGUMENT");

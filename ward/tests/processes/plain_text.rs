@@ -60,9 +60,19 @@ fn the_end_is_pending_until_the_edge_has_confirmed_it() {
 
 #[test]
 #[ignore = "ci: real processes"]
-fn an_edge_that_reaches_the_kms_confirms_the_end() {
+fn an_edge_shows_the_order_until_it_has_confirmed_the_end() {
     let stack = with_order();
+    let config = stack.dir().join("edge/gateway.toml");
+    let is_shown = || {
+        let status = run(
+            &stack,
+            &format!("gateway status --config {}", config.display()),
+        );
+        assert_prints(status, &[]).contains("PLAIN TEXT is allowed for mon-1 until")
+    };
+    wait_for("the order", || is_shown().then_some(()));
 
     let ended = run(&stack, &format!("{END} --wait=60"));
     assert_prints(ended, &["go in plain text no longer"]);
+    assert!(!is_shown());
 }

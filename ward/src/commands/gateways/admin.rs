@@ -6,9 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use common::error::Error;
 use common::text::{counted, first_of};
-use gateway_proxy::admin::{
-    self, AdminResponse, Fault, MemoryState, ReportingStatus, Request, RoutesState, Status,
-};
+use gateway_proxy::admin::{Fault, MemoryState, ReportingStatus, Request, RoutesState, Status};
 use gateway_proxy::config::{ChangeKind, ConfigDiff, LoadedConfig};
 use gateway_proxy::edge::core_health::CoreState;
 use gateway_proxy::flow::FlowState;
@@ -25,6 +23,7 @@ use crate::host::gateway_file::load;
 use crate::local_order_text;
 use crate::output::{Format, Output, line, print, print_note};
 use crate::text::Table;
+use crate::time::shown;
 
 /// Which gateway.
 #[derive(Args, Debug)]
@@ -99,16 +98,7 @@ pub(crate) fn status(config: &Path, format: Format) -> Result<(), Failure> {
     let read = LoadedConfig::load(config).ok();
     let settings = gateway.settings()?;
     let is_current = read.is_some_and(|file| ConfigDiff::between(&settings, file.raw()).is_empty());
-    let former = admin::predecessors(&gateway.state_dir).unwrap_or_default();
-    // One that has ended meanwhile is gone.
-    let former =
-        former.iter().filter_map(
-            |socket| match admin::send_request(socket, &Request::Status) {
-                Ok(AdminResponse::Done(status)) => Some(status),
-                Ok(AdminResponse::Refused { .. }) | Err(_) => None,
-            },
-        );
-    let former = former.collect();
+    let former = gateway.request_of_former(&Request::Status);
     let undone = undone::load(&gateway.state_dir);
     print(
         format,
@@ -235,6 +225,27 @@ fn program_lines(status: &Status) -> String {
     text
 }
 
+impl StatusView {
+    fn processes(&self) -> impl Iterator<Item = &Status> {
+        std::iter::once(&self.now).chain(&self.former)
+    }
+
+    fn plain_text_lines(&self) -> String {
+        let mut text = String::new();
+        for order in &self.now.plain_text_orders {
+            let until = order.ends_ms.map(|ms| format!(" until {}", shown(ms)));
+            let until = until.unwrap_or_default();
+            text += &format!("PLAIN TEXT is allowed for {}{until}\n", order.device);
+        }
+
+        let flows: usize = self.processes().map(|it| it.plain_flows).sum();
+        if flows > 0 {
+            text += &format!("PLAIN TEXT: {flows} flows bypass the cores, under an order\n");
+        }
+        text
+    }
+}
+
 impl Output for StatusView {
     fn text(&self) -> String {
         let Status {
@@ -244,8 +255,6 @@ impl Output for StatusView {
             process,
             state,
             file,
-            flows,
-            plain_flows,
             lease_s,
             cores,
             memory,
@@ -254,6 +263,7 @@ impl Output for StatusView {
             ..
         } = &self.now;
         let state = state.replace('_', " ");
+        let flows: usize = self.processes().map(|it| it.flows).sum();
         let current = if self.is_current {
             ""
         } else {
@@ -270,9 +280,7 @@ impl Output for StatusView {
         text += &group_lines(&self.now);
         text += &local_order_lines(&self.now);
         text += &payloads_line(&self.now.devices_without_payloads);
-        if *plain_flows > 0 {
-            text += &format!("PLAIN TEXT: {plain_flows} flows bypass the cores, under an order\n");
-        }
+        text += &self.plain_text_lines();
         for fault in faults {
             text += &fault_line(fault, *devices);
         }
@@ -497,6 +505,28 @@ mod tests {
         assert_eq!(reload_note([ChangeKind::Changed].into_iter(), 0), None);
         let note = reload_note([ChangeKind::Added, ChangeKind::Removed].into_iter(), 3);
         assert!(note.unwrap().ends_with("this gateway's 3 open connections"));
+    }
+
+    #[test]
+    fn plain_text_in_a_former_process_is_shown() {
+        let process = |flows: usize| {
+            let status = serde_json::json!({
+                "id": "edge", "role": "edge", "version": "", "process": 1, "state": "ready",
+                "file": "", "running_s": 0, "lease_s": 0, "flows": flows, "plain_flows": flows,
+            });
+            serde_json::from_value(status).unwrap()
+        };
+        let view = StatusView {
+            now: process(0),
+            is_current: true,
+            former: vec![process(1)],
+            undone: Vec::new(),
+            undone_file: PathBuf::new(),
+        };
+
+        let text = view.text();
+        assert!(text.contains("flows: 1\n"), "{text}");
+        assert!(text.contains("PLAIN TEXT: 1 flows"), "{text}");
     }
 
     #[test]
