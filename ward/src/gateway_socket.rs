@@ -1,6 +1,7 @@
 //! Asks a gateway process on this host through its admin socket.
 
 use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -24,15 +25,18 @@ pub(crate) fn flows_of(config: &Path) -> Result<Vec<FlowState>, Failure> {
 /// The gateway that runs on the `state_dir` of some settings.
 pub(crate) struct Running {
     pub(crate) state_dir: PathBuf,
+    ops_address: SocketAddr,
 }
 
 impl Running {
-    /// Reads only `state_dir` from the file: the gateway itself reports other errors in it.
+    /// Does not check the settings: the gateway itself reports errors in them.
     pub(crate) fn of(config: &Path) -> Result<Self, Failure> {
         let written = ConfigFile::load(config);
         let written = written.map_err(|error| Failure::with_reason("INVALID_ARGUMENT", &error))?;
-        let state_dir = written.state_dir;
-        Ok(Self { state_dir })
+        Ok(Self {
+            ops_address: written.ops.listen,
+            state_dir: written.state_dir,
+        })
     }
 
     pub(crate) fn settings(&self) -> Result<toml::Table, Failure> {
@@ -88,8 +92,7 @@ impl Running {
     fn connection_error(&self, error: &std::io::Error) -> Failure {
         let dir = self.state_dir.display();
         if [ErrorKind::NotFound, ErrorKind::ConnectionRefused].contains(&error.kind()) {
-            let sentence = format!("no gateway runs on the state_dir {dir}: start it first");
-            return Failure::new(Reason::UNAVAILABLE, sentence);
+            return Failure::new(Reason::UNAVAILABLE, self.why_without_socket());
         }
         if error.kind() == ErrorKind::PermissionDenied {
             let sentence = format!(
@@ -101,7 +104,31 @@ impl Running {
         let sentence = format!("the gateway on {dir} does not answer: {error}; see its log");
         Failure::new(Reason::UNAVAILABLE, sentence)
     }
+
+    /// In a folder that it cannot write, a gateway runs without its socket and its lock.
+    fn why_without_socket(&self) -> String {
+        let dir = self.state_dir.display();
+        let address = self.ops_address;
+
+        if gateway_proxy::is_running(&self.state_dir) {
+            return format!(
+                "a gateway runs on the state_dir {dir}, and has no admin socket: it is starting \
+                 or stopping, or cannot write there; see its log"
+            );
+        }
+        if TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok() {
+            return format!(
+                "no gateway answers on the state_dir {dir}, but a process listens on {address}, \
+                 its ops.listen. A gateway that cannot write to that folder forwards without an \
+                 admin socket: see its log and http://{address}/ready, and restart it once the \
+                 folder can be written"
+            );
+        }
+        format!("no gateway runs on the state_dir {dir}: start it first")
+    }
 }
+
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often the new process is polled.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(50);

@@ -139,3 +139,29 @@ fn a_device_is_isolated_on_a_full_disk() {
     disk.fill();
     assert_prints(at_edge(&stack, "release mon-1"), &["mon-1 is released"]);
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_gateway_on_a_read_only_folder_is_not_said_to_be_stopped() {
+    let stack = stopped_site();
+    let Some(_disk) = on_small_disk(&stack) else {
+        return;
+    };
+    let mut remount = Command::new("mount");
+    remount
+        .args(["-o", "remount,ro"])
+        .arg(stack.dir().join("edge"));
+    assert!(remount.status().unwrap().success());
+
+    let error = |command| String::from_utf8(at_edge(&stack, command).stderr).unwrap();
+    assert!(error("status").contains("start it first"));
+
+    let _edge = Edge::start(&stack);
+    for command in ["status", "flows"] {
+        wait_for("the true error", || {
+            error(command)
+                .contains("cannot write to that folder")
+                .then_some(())
+        });
+    }
+}

@@ -31,6 +31,7 @@ pub(super) use self::follow::{RouteEvent, follow_loop, retry_loop};
 use self::handover::Handovers;
 use self::host::{HostChecks, UsableTls};
 use self::lookups::{FoundAddresses, Lookups};
+use self::report::WORKS_UNSAVED;
 pub(super) use self::report::{Outcome, report_loop};
 use self::server_names::ServerNames;
 pub(super) use self::settings::settings_loop;
@@ -355,7 +356,7 @@ impl ClusterRoutes {
                     "routes of the cluster not saved; a start without the KMS uses former ones");
             }
             return Err(Refusal::new(format!(
-                "it works now, but is not saved ({error}), so a start without the KMS loses it; \
+                "{WORKS_UNSAVED} ({error}), so a start without the KMS loses it; \
                  free space on the gateway's disk, or repair it"
             )));
         }

@@ -48,12 +48,13 @@ impl Outcome {
         let checked = self.with_firewall_errors().with_address_errors(&lost);
         let is_service = |name: &&EntryName| matches!(name, EntryName::Service(_));
         let services = checked.applied.iter().filter(is_service).count();
+        let failed = checked.errors.iter().map(|error| &error.entry);
         RoutesState {
             revision: self.revision.map(|(_, revision)| revision),
             bounds: checked.bounds,
             routes: checked.applied.len() - services,
             services,
-            errors: checked.errors,
+            errors: with_obstacles(&checked.errors, &waiting_of(health, failed)),
         }
     }
 
@@ -133,8 +134,9 @@ impl Outcome {
                 .extend(waiting.keys().filter(is_applied).cloned());
             progress.waiting.sort();
         }
+        let refused = with_obstacles(&self.errors, waiting);
+        let refused = refused.iter().map(|it| (&it.entry, &*it.message));
         let waiting = waiting.iter().map(|(entry, why)| (entry, *why));
-        let refused = self.errors.iter().map(|it| (&it.entry, &*it.message));
         // One error for each entry: the later one.
         let errors: BTreeMap<_, _> = waiting.chain(refused).collect();
         let errors = errors.into_iter().map(|(entry, message)| EntryError {
@@ -148,6 +150,19 @@ impl Outcome {
         };
         Some((generation, report, progress))
     }
+}
+
+/// Corrects the errors that say that a route works, while its device cannot connect. A disk that
+/// stores no route stores no certificate either.
+fn with_obstacles(errors: &[EntryError], waiting: &Waiting) -> Vec<EntryError> {
+    let mut errors = errors.to_vec();
+    for error in &mut errors {
+        let rest = error.message.strip_prefix(WORKS_UNSAVED);
+        if let Some((rest, obstacle)) = rest.zip(waiting.get(&error.entry)) {
+            error.message = format!("it does not work, and is not saved{rest}. Also, {obstacle}");
+        }
+    }
+    errors
 }
 
 /// Reports each outcome until it is accepted, and again when a device that it named can connect.
@@ -226,6 +241,9 @@ fn waiting_of<'a>(health: &Health, routes: impl IntoIterator<Item = &'a EntryNam
     routes.into_iter().filter_map(waits).collect()
 }
 
+/// How the error of a route begins that is applied, and not on the disk.
+pub(super) const WORKS_UNSAVED: &str = "it works now, but is not saved";
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -255,6 +273,32 @@ mod tests {
         };
         assert_eq!(report.errors, [expected, of_change]);
         assert_eq!(progress.waiting, []);
+    }
+
+    #[test]
+    fn an_unsaved_route_is_not_said_to_work_while_its_device_has_no_certificate() {
+        let route = EntryName::Route {
+            device: "mon-1".into(),
+            service: "lab".into(),
+        };
+        let outcome = Outcome {
+            revision: Some((Generation::FIRST, 1)),
+            errors: vec![EntryError {
+                entry: route.clone(),
+                message: format!("{WORKS_UNSAVED} (read-only)"),
+            }],
+            ..Outcome::default()
+        };
+        let message = |waiting: &Waiting| {
+            let (_, mut report, _) = outcome.report(waiting, Duration::ZERO).unwrap();
+            report.errors.remove(0).message
+        };
+
+        assert!(message(&Waiting::new()).starts_with("it works now"));
+        assert_eq!(
+            message(&Waiting::from([(route, "no certificate")])),
+            "it does not work, and is not saved (read-only). Also, no certificate"
+        );
     }
 
     #[test]
