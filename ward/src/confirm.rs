@@ -4,6 +4,7 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
+use common::criticality::Criticality;
 use gateway_proxy::flow::FlowState;
 use kms_client::Client;
 
@@ -11,6 +12,7 @@ use crate::arguments::GlobalOptions;
 use crate::cut_off::CutOff;
 use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
+use crate::output::print_note;
 
 pub(crate) async fn confirm_devices(
     global: &GlobalOptions,
@@ -42,6 +44,35 @@ pub(crate) async fn confirm_retirement(
          and `ward device add ID --anew` can use their ids again.",
     );
     confirm(&dialog, "retire", &ids.join(" "))
+}
+
+/// Warns if the device is declared life support, and then asks unless `is_confirmed`.
+pub(crate) async fn confirm_route_removal(
+    client: &Client,
+    device_id: &str,
+    service: &str,
+    is_confirmed: bool,
+) -> Result<(), Failure> {
+    // A caller may be permitted to change routes, and not to read devices.
+    let device = client.describe_device(device_id).await.ok();
+    let inventory = device.and_then(|device| device.inventory);
+    if inventory.is_none_or(|it| Criticality::of(&it.criticality) != Criticality::LifeSupport) {
+        return Ok(());
+    }
+
+    let warning = format!(
+        "warning: {device_id} is life support, and without this route it is cut off from {service}"
+    );
+    print_note(&warning);
+
+    let Some(dialog) = Dialog::open().filter(|_| !is_confirmed) else {
+        return Ok(());
+    };
+    dialog.repeat(&warning);
+    if dialog.agrees(&format!("Remove the route of {device_id}?"))? {
+        return Ok(());
+    }
+    Err(Failure::new(Reason::INTERRUPTED, "nothing was removed"))
 }
 
 /// Confirms that an operator or application, `ROLE:ID`, is revoked.

@@ -3,7 +3,8 @@
 
 use std::process::Output;
 
-use crate::harness::{Stack, WARD};
+use crate::gateways::echo;
+use crate::harness::{Stack, WARD, free_address};
 use crate::inventory::at_terminal;
 use crate::typing::assert_prints;
 
@@ -88,4 +89,39 @@ fn standard_input_decides_whether_somebody_is_asked() {
 
     let shown = at_terminal(&stack, "seal < /dev/null", "").unwrap();
     assert!(!shown.contains("type seal") && is_sealed(), "{shown}");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn only_the_removal_of_a_route_of_life_support_needs_an_answer() {
+    let stack = Stack::up(&["--nodes", "1"]);
+    let succeed = |line: &str| assert_prints(run(&stack, line), &[]);
+    let add_route = |device: &str| {
+        let listen = free_address();
+        succeed(&format!(
+            "route add {device} --service lab --listen {listen} --from any"
+        ));
+    };
+    succeed("device add vent-1 --criticality life-support");
+    succeed(&format!(
+        "service add lab --protocol tcp --upstream {}",
+        echo()
+    ));
+
+    add_route("vent-1");
+    let Some(shown) = without_output(&stack, "route remove vent-1", "no\n") else {
+        return;
+    };
+    assert!(shown.contains("vent-1 is life support"), "{shown}");
+    assert!(shown.contains("exit 1"), "{shown}");
+
+    let scripted = run(&stack, "route remove vent-1");
+    assert!(String::from_utf8_lossy(&scripted.stderr).contains("vent-1 is life support"));
+    assert_prints(scripted, &["is removed"]);
+
+    for (device, option) in [("vent-1", "--yes"), ("mon-1", "")] {
+        add_route(device);
+        let line = format!("route remove {device} {option}");
+        assert_eq!(without_output(&stack, &line, "").unwrap().trim(), "exit 0");
+    }
 }

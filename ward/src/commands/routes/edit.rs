@@ -17,6 +17,7 @@ use routes::{AllowMode, EntryName, Route, values};
 use super::outcome::Editor;
 use super::reverse::{self, Listener};
 use super::{boxes, enforce};
+use crate::confirm::confirm_route_removal;
 use crate::critical_devices::IncludeOption;
 use crate::error::{Failure, Reason};
 use crate::rollout::{WaitArgument, all_sources, sources};
@@ -158,6 +159,9 @@ pub(crate) struct EditArguments {
 pub(crate) struct RemoveArguments {
     #[command(flatten)]
     route: RouteName,
+    /// Do not ask at a terminal before life support loses its route.
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     wait: WaitArgument,
 }
@@ -284,7 +288,15 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
     let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;
     let before = find_reverse(&listed, device, service.as_deref(), arguments.route.reverse)?;
-    if before.is_some() {
+    if let Some(stored) = before {
+        let service = &stored.route.service;
+        Box::pin(confirm_route_removal(
+            editor.client,
+            device,
+            service,
+            arguments.yes,
+        ))
+        .await?;
         return Box::pin(reverse::apply(editor, before, None, arguments.wait)).await;
     }
     let (list, progress) = editor
@@ -299,6 +311,15 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
             .await;
     }
     let (route, _) = lookup::route(&list, device, service.as_deref())?;
+    let service = &route.service;
+    Box::pin(confirm_route_removal(
+        editor.client,
+        device,
+        service,
+        arguments.yes,
+    ))
+    .await?;
+
     let removal = Edit::removal(Entry::Route(route.clone()));
     editor.apply(&list, removal, arguments.wait).await
 }
