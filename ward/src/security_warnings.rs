@@ -111,6 +111,15 @@ pub(crate) fn status_paragraph(warnings: &[SecurityWarning]) -> String {
     format!("\n{}", text(&shown))
 }
 
+/// The warnings about an outage of the KMS that a pipe does not get, for standard error.
+pub(crate) fn outage_note(warnings: &[SecurityWarning]) -> Option<String> {
+    let mut shown = warnings.to_vec();
+    shown.retain(|it| OUTAGE_IDS.contains(&it.id.as_str()));
+
+    let is_needed = screen::get().is_none() && !shown.is_empty();
+    is_needed.then(|| text(&shown))
+}
+
 fn entry(warning: &SecurityWarning) -> Entry {
     Entry {
         id: warning.id.clone(),
@@ -121,6 +130,7 @@ fn entry(warning: &SecurityWarning) -> Entry {
     }
 }
 
+const OUTAGE_IDS: [&str; 2] = ["offline-allowance", "gateway-needs-kms"];
 const COMBINED_ID: &str = "one person";
 const ACCEPTED: &str = "The sole administrator, or whoever has one of the two keys, acts alone.";
 const SOLE_OPTION: &str = "If you are the only administrator, add --sole-administrator.";

@@ -65,6 +65,7 @@ mod memory;
 mod mistyped;
 mod monitoring;
 mod nodes;
+mod offline_allowance;
 mod paths;
 mod plain_text;
 mod policies;

@@ -23,7 +23,7 @@ use crate::client::client;
 use crate::error::Failure;
 use crate::local_order_text;
 use crate::node_names::NodeNames;
-use crate::output::{Output, print};
+use crate::output::{Format, Output, print, print_note};
 use crate::screen;
 use crate::security_warnings;
 use crate::text::Table;
@@ -56,7 +56,14 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Re
     if can_read_routes && view.healthy == Some(true) {
         view.collector = versions::of_collector(&client).await;
     }
-    print(global.format(), &view)
+    print(global.format(), &view)?;
+
+    if matches!(global.format(), Format::Text)
+        && let Some(note) = security_warnings::outage_note(&view.warnings)
+    {
+        note.lines().for_each(print_note);
+    }
+    Ok(())
 }
 
 /// A node remembers its last leader until another is elected, which needs a quorum. Older nodes
