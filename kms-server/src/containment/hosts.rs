@@ -3,6 +3,7 @@
 //! Routed traffic passes an edge and a core, so either end of the tunnels can stop it. Plain text
 //! and a box's bridge pass no core (ADR 0108).
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::state::{ContainLevel, ContainmentRecord, FORMAT_NO_LIMIT, GatewayRole, Index, Role};
@@ -16,7 +17,7 @@ pub(crate) struct Pending {
 }
 
 /// A host that may not know an order.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Unconfirmed<'a> {
     pub(super) gateway_id: &'a str,
     pub(super) kind: HostKind,
@@ -30,6 +31,42 @@ pub(super) enum HostKind {
     Former,
     /// A former host that bridges the device's port, which needs no lease.
     FormerBox,
+}
+
+/// The operators who have stated that hosts are off which an order concerns.
+#[derive(Default)]
+pub(super) struct Statements<'a> {
+    pub(super) of_former_hosts: Vec<(Unconfirmed<'a>, &'a str)>,
+    pub(super) of_clones: Vec<&'a str>,
+}
+
+impl<'a> Statements<'a> {
+    /// The operators of the hosts that the order would wait for without any statement, and whether
+    /// it does without another statement. `hosts` are the other unconfirmed ones.
+    pub(super) fn needed(
+        &self,
+        index: &Index,
+        order: &ContainmentRecord,
+        hosts: &[Unconfirmed<'a>],
+    ) -> (Vec<String>, bool) {
+        let mut awaited = hosts.to_vec();
+        awaited.extend(self.of_former_hosts.iter().map(|(host, _)| host.clone()));
+        spare_one_end(index, order, &mut awaited);
+
+        let mut operators: BTreeSet<_> = self.of_clones.iter().copied().collect();
+        let mut is_any_spared = false;
+        for (host, by) in &self.of_former_hosts {
+            if awaited.contains(host) {
+                operators.insert(*by);
+            } else {
+                is_any_spared = true;
+            }
+        }
+        (
+            operators.into_iter().map(str::to_owned).collect(),
+            is_any_spared,
+        )
+    }
 }
 
 /// Removes the hosts whose traffic is stopped at the other end of their tunnels.

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use common::offline_allowance::NO_LIMIT_S;
 use routes::UNLIMITED_WAIT;
 
-use super::hosts::{HostKind, Pending, Unconfirmed, spare_one_end, with_ended_plain_text};
+use super::hosts::{
+    HostKind, Pending, Statements, Unconfirmed, spare_one_end, with_ended_plain_text,
+};
 use crate::state::{
     ALLOWANCE_DEFAULT_S, ContainLevel, ContainmentRecord, FORMAT_NO_LIMIT, Index, RevokedGateway,
 };
@@ -81,7 +83,8 @@ impl PendingContainments {
         }
 
         let since = Since::of(&mut begun.orders, device_id, order.epoch, now);
-        let (mut hosts, stated_by) = self.unconfirmed(index, &order, &mut begun, since, now);
+        let (mut hosts, statements) = self.unconfirmed(index, &order, &mut begun, since, now);
+        let (stated_by, is_statement_spared) = statements.needed(index, &order, &hosts);
 
         // Gateways that work confirm within that time, and so have ended their flows as well.
         let unconfirmed = hosts.len();
@@ -91,10 +94,10 @@ impl PendingContainments {
         }
 
         Progress {
-            is_by_one_end: hosts.len() < unconfirmed,
+            is_by_one_end: hosts.len() < unconfirmed || is_statement_spared,
             pending: by_gateway(&hosts),
             plain_text_edges: by_gateway(&with_ended_plain_text(index, &order, &hosts)),
-            stated_by: Vec::from_iter(stated_by),
+            stated_by,
         }
     }
 
@@ -106,10 +109,10 @@ impl PendingContainments {
         begun: &mut TermWaits,
         since: Instant,
         now: Instant,
-    ) -> (Vec<Unconfirmed<'a>>, BTreeSet<String>) {
+    ) -> (Vec<Unconfirmed<'a>>, Statements<'a>) {
         let device_id = &order.device_id;
         let mut hosts = Vec::new();
-        let mut stated_by = BTreeSet::new();
+        let mut statements = Statements::default();
         let left = |since: Instant| match order.allowance_held_s {
             NO_LIMIT_S => UNLIMITED_WAIT,
             held_s => (since + longest(self.lease, held_s)).saturating_duration_since(now),
@@ -120,7 +123,9 @@ impl PendingContainments {
         let concerned: BTreeSet<_> = index.ungrouped_gateways().chain(members).collect();
         for &id in &concerned {
             if index.is_enforced_by(order, id) {
-                stated_by.extend(index.single_host_stated_by(order, id).map(str::to_owned));
+                statements
+                    .of_clones
+                    .extend(index.single_host_stated_by(order, id));
             } else if index.is_active_gateway(id) && !left(since).is_zero() {
                 hosts.push(Unconfirmed {
                     gateway_id: id,
@@ -142,17 +147,18 @@ impl PendingContainments {
             } else {
                 (HostKind::Former, left(since.min(lost)))
             };
+            let host = Unconfirmed {
+                gateway_id: id,
+                kind,
+                remaining,
+            };
             match index.stated_off_by(former) {
                 _ if remaining.is_zero() => {}
-                Some(by) => drop(stated_by.insert(by.to_owned())),
-                None => hosts.push(Unconfirmed {
-                    gateway_id: id,
-                    kind,
-                    remaining,
-                }),
+                Some(by) => statements.of_former_hosts.push((host, by)),
+                None => hosts.push(host),
             }
         }
-        (hosts, stated_by)
+        (hosts, statements)
     }
 
     /// Revoked gateways that can no longer forward for any device. While a device has no limit,

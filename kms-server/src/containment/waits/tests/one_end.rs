@@ -175,6 +175,53 @@ fn former_hosts_at_both_ends_keep_an_order_pending_and_are_not_forgotten() {
 }
 
 #[test]
+fn a_statement_is_named_only_if_the_order_would_wait_without_it() {
+    let progress = |lost: &str, confirming: &[&str], plain_text_end| {
+        let mut index = site();
+        revoke(&mut index, lost);
+        let statement = Record::Statement(Statement {
+            epoch: index.awaited_host(lost).unwrap().epoch,
+            by: vec!["alice".to_owned()],
+        });
+        index.put(RecordId::HostOff(lost.to_owned()), Some(statement));
+
+        let end = RecordId::PlainTextEnd("mon-1".to_owned());
+        index.put(end, Some(Record::PlainTextEnd(plain_text_end)));
+        for id in confirming {
+            acknowledge(&mut index, id, 2);
+        }
+
+        let waits = PendingContainments::new(LEASE);
+        let began = sys::clock::monotonic();
+        waits.progress(&index, 1, "mon-1", began);
+        waits.progress(&index, 1, "mon-1", began + YEAR)
+    };
+
+    for (lost, confirming, plain_text_end, is_named) in [
+        ("core-2", &["core-1", "edge-1", "edge-2"][..], 0, false),
+        ("core-2", &["edge-1"], 0, false),
+        ("core-2", &["core-1", "edge-2"], 0, true),
+        ("edge-1", &["core-1", "core-2", "edge-2"], 0, false),
+        ("edge-1", &["core-1", "core-2", "edge-2"], 1, true),
+        ("edge-1", &["core-1", "edge-2"], 0, true),
+    ] {
+        let found = progress(lost, confirming, plain_text_end);
+        assert_eq!(found.pending, [], "{lost}, {confirming:?}");
+        assert_eq!(
+            found.stated_by == ["alice"],
+            is_named,
+            "{lost}, {confirming:?}"
+        );
+
+        // Otherwise it would count as confirmed by the lost host too.
+        assert!(is_named || found.is_by_one_end);
+    }
+
+    let unconfirmed = progress("core-2", &["edge-2"], 0);
+    assert_eq!(ids(&unconfirmed.pending), ["core-1", "edge-1"]);
+}
+
+#[test]
 fn a_replaced_host_is_refused_after_an_hour_but_not_before_its_successor_has_run() {
     let waits = PendingContainments::new(LEASE);
     let replaced = sys::clock::monotonic();
