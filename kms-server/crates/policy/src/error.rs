@@ -20,9 +20,9 @@ pub enum PolicyError {
         "policy id {id} in {name} begins with {BUILT_IN_PREFIX}, as Ward's own; choose another"
     )]
     Reserved { name: String, id: String },
-    /// A policy about devices that decides nothing: they ask the cluster for nothing but a renewal.
+    /// A policy about devices or services that decides no flow, although it seems to.
     #[error(
-        "policy id {id} in {name} is about devices and names no action: name \
+        "policy id {id} in {name} is about devices or services and names no action: name \
          Ward::Action::\"Connect\", which their flows are decided by"
     )]
     Aimless { name: String, id: String },

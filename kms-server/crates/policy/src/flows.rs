@@ -1,7 +1,9 @@
 //! Which policies decide the flows of devices. Gateways receive only these, and decide by
 //! themselves; no operation of the API needs the decision (ADR 0038).
 
-use cedar_policy::{ActionConstraint, Effect, EntityUid, Policy, PrincipalConstraint};
+use cedar_policy::{
+    ActionConstraint, Effect, EntityUid, Policy, PrincipalConstraint, ResourceConstraint,
+};
 use routes::flow_policy::{CONNECT, CONNECT_PLAIN, permits_plaintext};
 
 use super::PolicyError;
@@ -30,7 +32,7 @@ pub(super) fn may_be_about(text: &str) -> bool {
     text.contains(CONNECT)
 }
 
-/// Refuses a policy about devices that seems to decide their flows and does not.
+/// Refuses a policy about devices or services that seems to decide their flows and does not.
 pub(super) fn check_aim(name: &str, policy: &Policy) -> Result<(), PolicyError> {
     let aims_at_devices = match policy.principal_constraint() {
         PrincipalConstraint::Any => false,
@@ -38,7 +40,8 @@ pub(super) fn check_aim(name: &str, policy: &Policy) -> Result<(), PolicyError> 
         PrincipalConstraint::Is(kind) | PrincipalConstraint::IsIn(kind, _) => is_device(&kind),
     };
     let means_all = policy.action_constraint() == ActionConstraint::Any;
-    if aims_at_devices && means_all && !policy.entity_literals().iter().any(is_connect) {
+    let aims_at_flows = aims_at_devices || names_service(policy);
+    if aims_at_flows && means_all && !policy.entity_literals().iter().any(is_connect) {
         return Err(PolicyError::Aimless {
             name: name.to_owned(),
             id: policy.id().to_string(),
@@ -67,6 +70,18 @@ pub(super) fn ordered_plain(policy: &Policy) -> Option<EntityUid> {
         | PrincipalConstraint::Is(_)
         | PrincipalConstraint::IsIn(_, _) => None,
     }
+}
+
+/// Only flows have a service as their resource.
+fn names_service(policy: &Policy) -> bool {
+    let is_service = |kind: &cedar_policy::EntityTypeName| kind.basename() == "Service";
+
+    let is_for_all_services = match policy.resource_constraint() {
+        ResourceConstraint::Is(kind) | ResourceConstraint::IsIn(kind, _) => is_service(&kind),
+        ResourceConstraint::Any | ResourceConstraint::Eq(_) | ResourceConstraint::In(_) => false,
+    };
+    let literals = policy.entity_literals();
+    is_for_all_services || literals.iter().any(|uid| is_service(uid.type_name()))
 }
 
 fn is_device(kind: &cedar_policy::EntityTypeName) -> bool {

@@ -43,6 +43,10 @@ fn a_policy_about_devices_that_would_decide_nothing_is_refused() {
     for text in [
         r#"@id("a") forbid (principal == Ward::Device::"pump-7", action, resource);"#,
         r#"@id("a") forbid (principal is Ward::Device, action, resource);"#,
+        r#"@id("a") forbid (principal, action, resource == Ward::Service::"lab");"#,
+        r#"@id("a") forbid (principal, action, resource is Ward::Service);"#,
+        r#"@id("a") forbid (principal, action, resource)
+            when { resource == Ward::Service::"lab" };"#,
     ] {
         let refused = put(text).map(drop).unwrap_err();
         assert!(matches!(refused, PolicyError::Aimless { .. }), "{refused}");
