@@ -357,17 +357,17 @@ fn not_complete(report: &ContainmentReport, seconds: u32) -> Failure {
     let mut pending = report.pending.iter();
     if let Some(edge) = pending.find(|it| it.remaining == routes::UNLIMITED_WAIT) {
         let sentence = format!(
-            "the order is recorded, and after {seconds} s {gateways} had not enforced it; it waits \
-             for {} without a limit: {}",
+            "the order is recorded, and after {seconds} s a present or former host of {gateways} \
+             had not confirmed it; it waits for {} without a limit: {}",
             edge.gateway_id,
             unlimited_wait_advice(&edge.gateway_id)
         );
         return Failure::new(Reason::DEADLINE, sentence);
     }
     let sentence = format!(
-        "the order is recorded, and after {seconds} s {gateways} had not enforced it; check with \
-         `ward device show {id}`. For a host that is lost or was replaced, see \
-         `ward cluster confirm-gateway-off --help`"
+        "the order is recorded, and after {seconds} s a present or former host of {gateways} had \
+         not confirmed it; check with `ward device show {id}`. For a host that is lost or was \
+         replaced, see `ward cluster confirm-gateway-off --help`"
     );
     Failure::new(Reason::DEADLINE, sentence)
 }
@@ -435,6 +435,8 @@ mod tests {
         let failure = format!("{:?}", not_complete(&report, 5));
         assert!(failure.contains("without a limit"), "{failure}");
         assert!(failure.contains("confirm-gateway-off edge"), "{failure}");
+        assert!(failure.contains("former host of edge"), "{failure}");
+        assert!(failure.contains("ward unseal"), "{failure}");
         assert!(!failure.contains("rules-follow"), "{failure}");
     }
 }

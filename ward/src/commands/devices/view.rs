@@ -400,9 +400,10 @@ pub(crate) struct ProgressView {
 /// What ends the wait of an order for a box that filters its port.
 pub(super) fn unlimited_wait_advice(id: &str) -> String {
     format!(
-        "it can pass the device's traffic without the KMS. If it runs, see `ward gateway status` \
-         there. If it is off, start it. If it is lost, run `ward cluster revoke-gateway {id}`. If \
-         it is revoked or replaced, unplug it and run `ward cluster confirm-gateway-off {id}`"
+        "it, or a former host of it, can pass the device's traffic without the KMS. If the cluster \
+         is sealed, run `ward unseal` first. If it runs, see `ward gateway status` there. If it is \
+         off, start it. If it is lost, run `ward cluster revoke-gateway {id}`. If it is revoked or \
+         replaced, unplug that host and run `ward cluster confirm-gateway-off {id}`"
     )
 }
 
