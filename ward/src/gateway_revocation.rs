@@ -8,6 +8,7 @@ use crate::client::client;
 use crate::confirm;
 use crate::cut_off::CutOff;
 use crate::error::Failure;
+use crate::local_order_text::replacement_warnings;
 use crate::output::{Output, print, print_note};
 
 pub(crate) async fn run(
@@ -32,8 +33,10 @@ pub(crate) async fn revoke(
         confirm::confirm_gateway(global, &client, gateway_id).await?;
     }
 
+    let warnings = replacement_warnings(&client, gateway_id).await;
     let missing = client.revoke_gateway_with_paths(gateway_id).await?;
     print_note(success_message(gateway_id));
+    warnings.into_iter().for_each(print_note);
     Ok(CutOff::new(missing))
 }
 

@@ -271,3 +271,23 @@ fn a_damaged_file_ends_no_order_and_is_shown() {
     );
     drop(connect(site.pump));
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn the_replacement_of_a_host_warns_of_its_orders() {
+    let site = Site::up();
+    site.run("edge", "isolate mon-1");
+    wait_for("the report", || {
+        let status = site.text(&["cluster", "status"]);
+        status.contains("LOCAL ORDER").then_some(())
+    });
+
+    for line in ["token add edge --role edge", "cluster revoke-gateway edge"] {
+        let output = site.stack.ward(&line.split(' ').collect::<Vec<_>>());
+        let notes = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            notes.contains("mon-1 is isolated by a local order"),
+            "{notes}"
+        );
+    }
+}

@@ -16,6 +16,7 @@ use crate::client::client;
 use crate::duration::join_ttl;
 use crate::error::{Failure, Reason};
 use crate::key_limit;
+use crate::local_order_text::replacement_warnings;
 use crate::output::{Output, print, print_note};
 use crate::roles::{described_roles, role, roles_text};
 use crate::time::{local, shown_again};
@@ -178,6 +179,10 @@ pub(crate) async fn create(
     };
     print(global.format(), &view)?;
 
+    if let Some(id) = view.id.as_deref().filter(|_| role == Role::Gateway) {
+        let warnings = replacement_warnings(&client, id).await;
+        warnings.into_iter().for_each(print_note);
+    }
     if role == Role::Gateway && !bound {
         print_note("warning: until all nodes are upgraded, this token serves for edge or core");
     }
