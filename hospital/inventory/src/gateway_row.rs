@@ -71,8 +71,14 @@ impl GatewayRow {
 
     /// Whether it may not know a containment order, or devices may pass it.
     pub(crate) fn may_miss_orders(&self) -> bool {
-        let mut faults = self.gateway.faults.iter();
-        self.gateway.may_lack_lease() || faults.any(|fault| fault == NO_FIREWALL_RULES)
+        self.gateway.may_lack_lease() || self.may_be_bypassed()
+    }
+
+    /// Whether its devices may pass it, so that the cores cannot enforce an order either.
+    pub(crate) fn may_be_bypassed(&self) -> bool {
+        let gateway = &self.gateway;
+        let lacks_report = gateway.may_lack_lease() && gateway.condition.devices == 0;
+        lacks_report || gateway.faults.iter().any(|it| it == NO_FIREWALL_RULES)
     }
 }
 

@@ -89,7 +89,7 @@ impl Join<'_> {
         self.summarize(&mut row);
         row.state = self.state(&row, device);
         row.is_order_unconfirmed = row.state == State::Contained
-            && (!device.containment.settled || self.diagnoser.may_miss_orders(&row.gateway));
+            && (!device.containment.settled || self.diagnoser.may_be_bypassed(&row.gateway));
         finish(row)
     }
 

@@ -206,12 +206,12 @@ impl Diagnoser<'_> {
         })
     }
 
-    /// Whether this gateway or group, or another gateway of its group, may not enforce an order.
-    pub(crate) fn may_miss_orders(&self, name: &str) -> bool {
+    /// Whether devices may pass this gateway or group, or another gateway of its group.
+    pub(crate) fn may_be_bypassed(&self, name: &str) -> bool {
         let group = self.groups.group_of(name).unwrap_or(name);
         let ids = self.groups.edges_named(group).into_iter();
         ids.filter_map(|id| self.gateway_by_id(id))
-            .any(GatewayRow::may_miss_orders)
+            .any(GatewayRow::may_be_bypassed)
     }
 
     /// What the collector knows of this gateway or group, and of the other gateways of its group.

@@ -285,16 +285,19 @@ fn traffic_in_one_direction_is_not_described_as_a_fault() {
 }
 
 #[test]
-fn an_order_is_unconfirmed_while_it_is_pending_or_the_edge_lacks_its_lease_or_rules() {
-    for (is_settled, without_lease_ms, fault, expected) in [
-        (true, None, "NO_DATA_KEY", false),
-        (false, None, "NO_DATA_KEY", true),
-        (true, Some(1), "NO_DATA_KEY", true),
-        (true, None, "NO_FIREWALL_RULES", true),
+fn an_order_is_unconfirmed_while_it_is_pending_or_the_edge_may_lack_its_rules() {
+    for (is_settled, without_lease_ms, reported_devices, fault, expected) in [
+        (true, None, 1, "NO_DATA_KEY", false),
+        (false, None, 1, "NO_DATA_KEY", true),
+        (true, Some(1), 1, "NO_DATA_KEY", false),
+        (true, Some(1), 0, "NO_DATA_KEY", true),
+        (true, Some(1), 1, "NO_FIREWALL_RULES", true),
+        (true, None, 1, "NO_FIREWALL_RULES", true),
     ] {
         let mut site = site();
         let edge = &mut site.declared.gateways[0];
         (edge.without_lease_ms, edge.faults) = (without_lease_ms, vec![fault.into()]);
+        edge.condition.devices = reported_devices;
         assert!(!site.row("ct-2").is_order_unconfirmed);
         let order = &mut site.declared.devices[0].containment;
         (order.level, order.settled) = (ContainLevel::Isolate, is_settled);
