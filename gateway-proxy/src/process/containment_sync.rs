@@ -228,6 +228,8 @@ impl SyncTasks {
             // request to the node that answered.
             let reports_condition = self.reports_condition.load(Ordering::Relaxed);
             let condition = reports_condition.then(|| self.health.condition());
+            let end_ms = self.client.identity().facts().not_after_ms;
+            self.health.set_certificate_end(end_ms);
             let host = self.health.host_report();
             let renewed = self.client.renew_lease_with_host(condition.as_ref(), &host);
             let pause = match renewed.await {

@@ -18,7 +18,7 @@ mod time_left;
 mod unreadable;
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -85,6 +85,8 @@ struct Shared {
     disks: DiskMonitor,
     /// Why the KMS granted no lease at the last request.
     no_lease: ArcSwapOption<NoLease>,
+    /// When the gateway's own certificate ends, in milliseconds since 1970-01-01 UTC.
+    certificate_end_ms: AtomicU64,
     /// Since when each fault has been there, on `CLOCK_BOOTTIME`.
     since: Mutex<BTreeMap<Cause, Duration>>,
 }
@@ -133,6 +135,7 @@ impl Health {
             data_keys: ArcSwapOption::empty(),
             disks: DiskMonitor::default(),
             no_lease: ArcSwapOption::empty(),
+            certificate_end_ms: AtomicU64::new(u64::MAX),
             since: Mutex::default(),
         }))
     }

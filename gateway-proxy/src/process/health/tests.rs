@@ -174,3 +174,13 @@ from = ["192.0.2.64"]
         check(&health, "not_ready", &[("DEVICE_NOT_FOUND", 1)]);
     }
 }
+
+#[test]
+fn no_allowance_is_left_once_the_clock_is_past_the_certificates() {
+    let (health, device_table) = health(&[("mon-1", ContainLevel::None, 10_800)]);
+    device_table.lease().extend(sys::clock::boottime());
+    assert!(health.time_left().unwrap().first_s > 0);
+
+    health.set_certificate_end(sys::clock::wall_ms());
+    assert_eq!(health.time_left().unwrap().first_s, 0);
+}

@@ -1,5 +1,6 @@
 //! How long devices are still served while the KMS grants no lease.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use common::ids::DeviceId;
@@ -10,6 +11,10 @@ use crate::admin::TimeLeft;
 use crate::admission::Leave;
 
 impl Health {
+    pub(crate) fn set_certificate_end(&self, end_ms: u64) {
+        self.0.certificate_end_ms.store(end_ms, Ordering::Relaxed);
+    }
+
     /// Of the devices that are served now, without another answer of the KMS.
     pub(super) fn time_left(&self) -> Option<TimeLeft> {
         let devices = self.0.devices.load();
@@ -42,8 +47,12 @@ impl Health {
         let end = table.lease().until()?.saturating_add(allowance);
         let left = end.saturating_sub(sys::clock::boottime());
 
+        // A core has no certificates of devices. Its own lasts about as long, by the same clock.
+        let own_end_ms = self.0.certificate_end_ms.load(Ordering::Relaxed);
+        let own = Duration::from_millis(own_end_ms.saturating_sub(sys::clock::wall_ms()));
+
         let certified = self.0.edge_routes.load().devices.valid_for(device);
-        let left = certified.map_or(left, |certified| left.min(certified));
+        let left = left.min(certified.unwrap_or(own));
         Some(Duration::from_secs(left.as_secs()))
     }
 }
