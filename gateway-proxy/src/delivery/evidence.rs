@@ -67,6 +67,7 @@ impl Evidence {
     /// The other gateway has accepted a flow, and may not have reached the destination.
     pub(super) fn accepted(&mut self, path: usize, now: Instant) {
         self.is_used = true;
+        self.refusal = None;
         self.failure
             .take_if(|it| it.cause.kind != FailureKind::Dropped);
 
