@@ -47,7 +47,7 @@ fn names_are_the_released_ones() {
         "opened, reopened, accepted, ending, expired, not_affected, updated, resolved",
     );
     check::<CertificateUsage>("tunnel, device, listener, server");
-    check::<TlsVersion>("none, SSL 3, TLS 1.0, TLS 1.1, TLS 1.2, TLS 1.3");
+    check::<TlsVersion>("none, SSL 3, TLS 1.0, TLS 1.1, TLS 1.2, TLS 1.3, undecrypted TLS");
 }
 
 #[test]
