@@ -8,7 +8,7 @@ use routes::delivery::{CONTAINED, DeliveryState};
 use super::EVIDENCE_AGE_MAX;
 use super::failure::{Cause, FAILURE_TIME_MIN, Failure, FailureKind};
 use crate::admission::refusal::RejectReason;
-use crate::limits::{CORE_REFUSAL_TIME, PROBE_INTERVAL};
+use crate::limits::{CORE_REFUSAL_TIME, PROBE_INTERVAL, UPSTREAM_CONNECT_TIMEOUT};
 
 /// A path is named by its position among the route's cores.
 #[derive(Debug, Default)]
@@ -172,7 +172,7 @@ impl Evidence {
             .take_if(|it| matches!(it.cause.kind, FailureKind::Gateway | FailureKind::Policy));
 
         match destination {
-            Destination::Failed(cause, at) if Some(at) > self.destination_returned => {
+            Destination::Failed(cause, at) if self.is_own_failure(path, at, now) => {
                 // Only a real flow can show that it works again, so one must try it now and then.
                 let path = &mut self.paths[path];
                 if path.failure.is_none() {
@@ -188,6 +188,15 @@ impl Evidence {
             Destination::Failed(..) | Destination::Unknown => self.paths[path].failure = None,
         }
         self.paths[path].avoided_until = None;
+    }
+
+    /// Whether a failure that the other gateway saw at `at` may be its own. An attempt that began
+    /// before the destination returned can fail after that. Of an old failure that this gateway
+    /// has not known, it cannot tell whether the other paths had it too.
+    fn is_own_failure(&self, path: usize, at: Instant, now: Instant) -> bool {
+        let returned = self.destination_returned;
+        let is_later = returned.is_none_or(|returned| at > returned + UPSTREAM_CONNECT_TIMEOUT);
+        is_later && (self.paths[path].failure.is_some() || now < at + NEW_FAILURE_AGE_MAX)
     }
 
     pub(super) fn tunnel_offered(&mut self, now: Instant) {
@@ -345,3 +354,5 @@ fn set_condition(known: &mut Option<Failure>, cause: Option<Cause>, now: Instant
         None => *known = None,
     }
 }
+
+const NEW_FAILURE_AGE_MAX: Duration = Duration::from_secs(60);

@@ -106,8 +106,17 @@ fn an_outage_of_the_server_is_not_blamed_on_the_core_that_has_not_tried_since() 
     route.probe_passed(1, Destination::Failed(refused(), at(19)), at(21));
     assert_eq!(route.lasting_failure(1, at(40)), None);
 
+    // An attempt that was under way when the server returned.
+    route.probe_passed(1, Destination::Failed(refused(), at(25)), at(26));
+    assert_eq!(route.lasting_failure(1, at(40)), None);
+
     route.probe_passed(1, Destination::Failed(refused(), at(41)), at(42));
-    assert_eq!(route.lasting_failure(1, at(60)), Some(refused()));
+    route.probe_passed(1, Destination::Failed(refused(), at(41)), at(200));
+    assert_eq!(route.lasting_failure(1, at(200)), Some(refused()));
+
+    let mut restarted = Evidence::new(2);
+    restarted.probe_passed(1, Destination::Failed(refused(), at(19)), at(200));
+    assert_eq!(restarted.lasting_failure(1, at(220)), None);
 }
 
 #[test]

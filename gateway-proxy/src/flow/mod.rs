@@ -18,6 +18,7 @@
 
 pub(crate) mod access_log;
 mod datagrams;
+mod destination;
 mod ending;
 mod linger;
 mod liveness;
@@ -51,6 +52,7 @@ use replay::ReplayBuffer;
 pub(crate) use resume::{NextTunnel, ResumedTunnel, TunnelSource};
 
 use self::datagrams::DatagramFlow;
+use self::destination::DestinationWatch;
 use self::liveness::Heartbeat;
 use self::migration::{Classifier, Migration};
 use self::rare_events::{PendingSince, RareEvents, Timer};
@@ -119,6 +121,7 @@ struct Flow<'a> {
     watched: u64,
     /// Finds lost peers sooner, while the device is life support.
     peers: PeerWatch,
+    destination: DestinationWatch,
     /// Something was not read for lack of memory.
     is_short: bool,
     /// Until memory is requested again.
@@ -201,6 +204,7 @@ impl<'a> Flow<'a> {
         let local = parts.local.stream();
         let flow = Self {
             peers: PeerWatch::new(local.options(), side.onward()),
+            destination: DestinationWatch::default(),
             local,
             tunnel: parts.tunnel,
             number: parts.number,
@@ -270,6 +274,7 @@ impl Flow<'_> {
                 return Poll::Pending;
             }
             self.poll_memory(context);
+            self.poll_destination(context);
 
             // What could be moved was moved above, so that bytes sent just before a reset still
             // arrive, as they would on a direct connection.

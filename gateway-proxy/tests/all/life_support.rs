@@ -123,7 +123,7 @@ impl Flow {
 }
 
 /// False where only root may filter packets.
-fn drop_packets(tcp: &TcpStream) -> bool {
+pub(crate) fn drop_packets(tcp: &TcpStream) -> bool {
     // RET 0: every incoming packet is dropped.
     let nothing = [SockFilter::new(0x06, 0, 0, 0)];
     SockRef::from(tcp).attach_filter(&nothing).is_ok()

@@ -24,6 +24,7 @@ mod loops;
 mod memory;
 mod orders;
 mod origin;
+mod outcomes;
 mod pair;
 mod pauses;
 mod plain;

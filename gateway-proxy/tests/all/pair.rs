@@ -269,7 +269,7 @@ pub(crate) fn device_tls(device: &Identity) -> Arc<rustls::ClientConfig> {
 }
 
 /// Offers what a gateway of this release knows.
-fn newest(mut tls: Arc<rustls::ClientConfig>) -> Arc<rustls::ClientConfig> {
+pub(crate) fn newest(mut tls: Arc<rustls::ClientConfig>) -> Arc<rustls::ClientConfig> {
     Arc::make_mut(&mut tls).alpn_protocols = TUNNEL_PROTOCOLS.map(<[u8]>::to_vec).into();
     tls
 }

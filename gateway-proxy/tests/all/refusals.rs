@@ -350,7 +350,7 @@ fn open_flow(pair: &Pair, tls: Arc<rustls::ClientConfig>, service: &str) -> Open
     })
 }
 
-async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, OpenResponse) {
+pub(crate) async fn open(tunnel: &mut Tunnel, service: &str) -> (FlowNumber, OpenResponse) {
     let number = tunnel.inbox.begin().unwrap();
     let open = Open {
         flow: FlowId::random(),
