@@ -240,7 +240,7 @@ fn a_message_passes_a_frozen_core_and_arrives_once() {
     let [core, _second, _edge] = [two.start("core"), two.start("core-2"), two.start_edge()];
     assert_eq!(two.send_and_close(b"before"), b"before");
 
-    core.signal(Signal::STOP);
+    core.freeze();
     assert_eq!(two.send_and_close(b"meanwhile"), b"meanwhile");
     core.signal(Signal::CONT);
 

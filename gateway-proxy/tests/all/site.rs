@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use gateway_proxy::admission::{ContainmentState, SavedState, SavedStateFile};
 use kms_client::model::ContainLevel;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use sys::port::ReservedPort;
 
 use crate::authority::Authority;
@@ -40,6 +40,13 @@ impl Gateway {
     pub(crate) fn signal(&self, signal: Signal) {
         let pid = Pid::from_raw(i32::try_from(self.0.id()).unwrap()).unwrap();
         kill_process(pid, signal).unwrap();
+    }
+
+    /// Returns when all its threads have stopped, which may be well after the signal.
+    pub(crate) fn freeze(&self) {
+        self.signal(Signal::STOP);
+        let pid = Pid::from_child(&self.0);
+        waitid(WaitId::Pid(pid), WaitIdOptions::STOPPED).unwrap();
     }
 
     pub(crate) fn exit_code(&mut self) -> Option<i32> {
