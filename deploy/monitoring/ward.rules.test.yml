@@ -344,7 +344,8 @@ tests:
   # Life support is cut off by a firewall or on its route, and each cause has its own advice.
   - interval: 1m
     input_series:
-      - {series: 'ward_collector_devices_cut_off{instance="collector"}', values: 1+0x5}
+      - {series: 'ward_collector_devices_cut_off{criticality="unknown",instance="collector"}', values: 1+0x5}
+      - {series: 'ward_collector_routes_not_delivering{criticality="life-support",instance="collector"}', values: 1+0x5}
       - {series: 'ward_routes_not_delivering{criticality="life-support",instance="bad"}', values: 1+0x5}
       - {series: 'ward_routes_not_delivering{criticality="life-support",instance="good"}', values: 0+0x5}
       - {series: 'ward_routes_not_delivering{criticality="other",instance="good"}', values: 1+0x5}
@@ -352,7 +353,10 @@ tests:
       - alertname: WardLifeSupportCutOff
         eval_time: 1m
         exp_alerts:
-          - exp_labels: {severity: critical, instance: collector}
+          - exp_labels: {severity: critical, instance: collector, criticality: life-support}
+            exp_annotations:
+              summary: "A route of life support fails or is quiet: `ward cluster status` names it."
+          - exp_labels: {severity: critical, instance: collector, criticality: unknown}
             exp_annotations:
               summary: "Firewalls filter a device that may be life support: `ward finding list --rule cut-off`."
           - exp_labels: {severity: critical, instance: bad, criticality: life-support}

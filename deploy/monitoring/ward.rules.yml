@@ -493,15 +493,17 @@ groups:
         annotations:
           summary: "Devices have a known exploited vulnerability without a decision: `ward finding list`."
       - alert: WardLifeSupportCutOff
-        # The second part comes from the nodes, and needs no collector.
+        # The second part comes from the nodes, and needs no collector. The third has the devices that are life
+        # support only by their class.
         expr: >-
           ward_collector_devices_cut_off > 0
           or ward_routes_not_delivering{criticality="life-support"} > 0
+          or ward_collector_routes_not_delivering > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ if $labels.criticality -}}
+            {{ if ne $labels.__name__ "ward_collector_devices_cut_off" -}}
             A route of life support fails or is quiet: `ward cluster status` names it.
             {{- else -}}
             Firewalls filter a device that may be life support: `ward finding list --rule cut-off`.

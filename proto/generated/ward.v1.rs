@@ -4512,10 +4512,11 @@ pub struct RouteDelivery {
     /// Whether its device is declared life support.
     #[prost(bool, tag = "8")]
     pub life_support: bool,
-    /// Of life support: milliseconds since the device last sent something; absent if it never has.
+    /// Milliseconds since the device last sent something; absent if it never has, or is declared
+    /// diagnostic or administrative.
     #[prost(uint64, optional, tag = "9")]
     pub quiet_ms: ::core::option::Option<u64>,
-    /// Of life support: its usual pause in milliseconds; absent while that is not known.
+    /// The device's usual pause in milliseconds; absent while that is not known.
     #[prost(uint64, optional, tag = "10")]
     pub usual_pause_ms: ::core::option::Option<u64>,
     /// The paths that fail for a reason of their own.
@@ -4527,6 +4528,10 @@ pub struct RouteDelivery {
     /// In a node's verdict: whether the device is absent as planned.
     #[prost(bool, tag = "13")]
     pub absent: bool,
+    /// In a node's verdict: whether a class, which only the collector can assign, may make the device
+    /// life support.
+    #[prost(bool, tag = "14")]
+    pub may_be_life_support: bool,
 }
 /// A core gateway through which a route does not get through.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4635,7 +4640,8 @@ pub struct ServiceCheckResult {
     #[prost(string, tag = "4")]
     pub detail: ::prost::alloc::string::String,
 }
-/// Which verdicts are requested. Those with a problem, and those of life support, always are.
+/// Which verdicts are requested. Those with a problem or an unusual pause, and those of life
+/// support, always are.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct DeliveryQuery {
@@ -4932,6 +4938,9 @@ pub struct EndReport {
     /// The ids of the former copies whose end this archive has. They leave the register.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub continued_copies: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// Grows with each report of further writes. The cluster stores the highest.
+    #[prost(uint64, tag = "3")]
+    pub number: u64,
 }
 /// The ends that the cluster has stored.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -4943,6 +4952,12 @@ pub struct StoredEnds {
     /// Those of copies that a gateway has written.
     #[prost(message, repeated, tag = "2")]
     pub copies: ::prost::alloc::vec::Vec<CopyEnd>,
+    /// The highest number of a report of the archive itself.
+    #[prost(uint64, tag = "3")]
+    pub number: u64,
+    /// When the last report was stored, in milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "4")]
+    pub reported_ms: u64,
 }
 /// The end of a copy of an archive.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -56,6 +56,7 @@ impl From<RouteDelivery> for v1::RouteDelivery {
             failing_paths: route.failing_paths.into_iter().map(path).collect(),
             gateway_id: route.gateway,
             absent: route.is_absent,
+            may_be_life_support: route.may_be_life_support,
         }
     }
 }
@@ -81,6 +82,7 @@ impl From<v1::RouteDelivery> for RouteDelivery {
             failing_paths: route.failing_paths.into_iter().map(path).collect(),
             gateway: route.gateway_id,
             is_absent: route.absent,
+            may_be_life_support: route.may_be_life_support,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Converts holds, locations, ends and retention schedules to and from their messages.
 
 use common::register::ArchiveLocation;
-use common::register::end::{NewestSegment, StoredEnds};
+use common::register::end::{ArchiveEnd, NewestSegment, StoredEnds};
 use common::register::hold::{Hold, HoldId};
 use common::register::retention::{
     PendingDeletion, Period, Schedule, ShorterPeriod, StoredSchedule,
@@ -64,7 +64,11 @@ impl From<v1::StoredEnds> for StoredEnds {
         };
 
         Self {
-            own: parse(&ends.own),
+            own: ArchiveEnd {
+                segments: parse(&ends.own),
+                number: ends.number,
+                reported_ms: ends.reported_ms,
+            },
             copies: ends.copies.iter().filter_map(copy).collect(),
         }
     }

@@ -1,7 +1,31 @@
-//! How the verdict on a route's delivery is shown (ADR 0111).
+//! How the verdict on a route's delivery is completed and shown (ADR 0111).
 
+use std::time::Duration;
+
+use inventory::Snapshot;
+use kms_client::Client;
+use kms_client::health::Health;
+use net::identity::Role;
 use routes::delivery::{CONTAINED, DeliveryState, FailingPath, RouteDelivery};
 use serde::Serialize;
+
+/// Adds the devices' classes, if a verdict depends on them. Otherwise it reads nothing: the reads
+/// are audited. What cannot be read stays undecided, which no check passes.
+pub(crate) async fn apply_classes(client: &Client, health: &mut Health) {
+    let mut routes = health.delivery().into_iter().flat_map(|it| &it.routes);
+    let needs_classes =
+        routes.any(|it| it.is_undecided() || (it.is_fault() && it.may_be_life_support));
+
+    // The collector accepts no node.
+    if !needs_classes || client.id().role() != Role::Operator {
+        return;
+    }
+
+    let read = tokio::time::timeout(CLASSES_WAIT_MAX, Box::pin(Snapshot::load(client)));
+    if let Ok(Ok(snapshot)) = read.await {
+        health.apply_classes(|device| snapshot.is_life_support_by_class(device));
+    }
+}
 
 /// The default is that of a route without a verdict.
 #[derive(Default, Serialize)]
@@ -74,6 +98,8 @@ impl DeliveryView {
         }
     }
 }
+
+const CLASSES_WAIT_MAX: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
 mod tests {

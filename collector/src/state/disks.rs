@@ -4,7 +4,7 @@ use std::sync::Mutex;
 
 use common::disk::{DiskMonitor, DiskReport};
 use findings::evaluation::ProcessDisks;
-use kms_client::Client;
+use kms_client::health::Health;
 
 use super::locked;
 use crate::config::Config;
@@ -41,16 +41,10 @@ impl Disks {
         locked(&self.latest).clone()
     }
 
-    /// Reads the cluster's status, which leaves no audit record. Returns whether other disks lack
-    /// space than before.
-    pub(super) async fn read(&self, client: &Client) -> bool {
-        let report = Box::pin(client.cluster_report()).await;
-        if let Err(error) = &report {
-            tracing::debug!("the disks of the cluster were not read: {error}");
-        }
-
-        let cluster = report.as_ref().ok().map(|report| report.health.disks());
-        let read = ProcessDisks::new(self.own(), cluster);
+    /// Takes the cluster's health, if it was read. Returns whether other disks lack space than
+    /// before.
+    pub(super) fn update(&self, cluster: Option<&Health>) -> bool {
+        let read = ProcessDisks::new(self.own(), cluster.map(Health::disks));
 
         let mut latest = locked(&self.latest);
         let has_changed = !read.shortages().eq(latest.shortages());

@@ -17,9 +17,11 @@ use findings::evaluation::{
 use findings::limits::OCCURRENCES_MAX;
 use inventory::{Observed, Snapshot};
 use metrics::gauge;
+use routes::delivery::DeliveryQuery;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
+use super::delivery::LifeSupportByClass;
 use super::worker::Worker;
 use super::{Collector, locked};
 use crate::cluster::declarations::Declarations;
@@ -51,6 +53,7 @@ pub(super) struct Evaluator {
     /// Why the last reading failed.
     read_problem: Mutex<Option<String>>,
     indicator_coverage: Mutex<Option<IndicatorCoverage>>,
+    life_support: LifeSupportByClass,
 }
 
 /// What the findings of indicators leave out.
@@ -92,6 +95,7 @@ impl Evaluator {
             problem: Mutex::default(),
             read_problem: Mutex::default(),
             indicator_coverage: Mutex::default(),
+            life_support: LifeSupportByClass::default(),
         })
     }
 
@@ -165,11 +169,24 @@ impl Collector {
     async fn poll_nodes(self: &Arc<Self>) {
         let (has_new_refusal, have_disks_changed) = futures::join!(
             self.evaluator.refusals.read(&self.client),
-            self.disks.read(&self.client)
+            self.read_cluster_health()
         );
         if has_new_refusal || have_disks_changed {
             self.evaluate_findings(sys::clock::monotonic()).await;
         }
+    }
+
+    /// The status leaves no audit record. Returns whether other disks lack space than before.
+    async fn read_cluster_health(&self) -> bool {
+        let query = DeliveryQuery::default();
+        let report = Box::pin(self.client.cluster_report_with_delivery(query)).await;
+        if let Err(error) = &report {
+            tracing::debug!("the status of the cluster was not read: {error}");
+        }
+
+        let mut health = report.ok().map(|report| report.health);
+        self.evaluator.life_support.set_gauge(health.as_mut());
+        self.disks.update(health.as_ref())
     }
 
     /// Evaluates what the cluster has now. Callers that wait together share one reading.
@@ -312,6 +329,7 @@ impl Collector {
         let clock = self.clock.read();
         let refused = refused::recent(&reported, &self.evaluator.register(), &clock);
         let snapshot = Snapshot::join_owned(&declarations.declared, observed);
+        self.evaluator.life_support.replace(&snapshot);
         let catalog = self.feeds.catalog_for(matched_products(&snapshot));
         let unreadable = self.feeds.unreadable_ids();
         self.store_contacts(&mut hosts, catalog.indicators(), now_ms)?;

@@ -1,5 +1,6 @@
 //! The running collector: its store, its memory and its view of the cluster, shared by all tasks.
 
+mod delivery;
 mod disks;
 mod evaluation;
 mod feeds;

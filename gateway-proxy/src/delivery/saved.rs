@@ -1,11 +1,11 @@
-//! Stores the pauses of life support. Without them, a ventilator that gets nothing through after a
-//! restart of its gateway would look like one that was never used.
+//! Stores the pauses of devices that may be life support. Without them, a ventilator that gets
+//! nothing through after a restart of its gateway would look like one that was never used.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use routes::delivery::{is_quiet, quiet_time};
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,7 @@ pub(crate) struct SavedPauses {
     saved: ByRoute,
     /// Of the routes that this process has not had yet.
     unclaimed: ByRoute,
+    due: Instant,
 }
 
 impl SavedPauses {
@@ -47,6 +48,7 @@ impl SavedPauses {
             path,
             unclaimed: saved.clone(),
             saved,
+            due: sys::clock::monotonic(),
         }
     }
 
@@ -65,9 +67,15 @@ impl SavedPauses {
         self.unclaimed.retain(|_, services| !services.is_empty());
     }
 
-    /// Writes the file if a pause has changed, which is rare. After a failure it is written with
-    /// the next change.
+    /// Writes the file if a pause has changed, and a large file less often. After a failure it is
+    /// written with the next change.
     pub(crate) async fn save(&mut self, routes: &[Arc<RouteTracker>]) {
+        let now = sys::clock::monotonic();
+        if now < self.due {
+            return;
+        }
+        self.due = now + PAUSE_PER_DEVICE * u32::try_from(self.saved.len()).unwrap_or(u32::MAX);
+
         let mut current = ByRoute::new();
         for route in routes {
             if let Some(pause) = self.pause_of(route) {
@@ -119,6 +127,9 @@ impl SavedPause {
 }
 
 const FILE_NAME: &str = "usual-pauses.json";
+
+/// Among thousands of devices, the pause of some changes every second.
+const PAUSE_PER_DEVICE: Duration = Duration::from_millis(5);
 
 #[cfg(test)]
 mod tests {

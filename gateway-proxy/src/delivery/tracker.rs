@@ -43,7 +43,7 @@ pub(super) struct State {
     /// Only of HL7: in other protocols a server may be silent for long.
     pub(super) answers: Answers,
     criticality: Criticality,
-    /// Only of life support.
+    /// Only of a device that is life support, or may be by its class.
     pauses: Option<Box<Pauses>>,
     is_passive: bool,
     last_source: Option<SocketAddr>,
@@ -244,7 +244,7 @@ impl RouteTracker {
         let mut state = self.state();
         state.evidence.set_refusal(refusal, now);
         state.criticality = criticality;
-        if criticality == Criticality::LifeSupport {
+        if criticality.is_critical() {
             state
                 .pauses
                 .get_or_insert_with(|| Box::new(Pauses::new(now)));
@@ -302,7 +302,7 @@ impl RouteTracker {
         state.update_pauses(has_device_sent, now);
     }
 
-    /// The usual pause of life support, and the current one.
+    /// The usual pause of the device, and the current one.
     pub(super) fn pauses(&self, now: Instant) -> Option<(Duration, Duration)> {
         let state = self.state();
         let pauses = state.pauses.as_ref()?;

@@ -10,8 +10,8 @@ use collector_api::fact;
 use kms_client::documents::Class;
 
 use crate::declared::Stored;
-use crate::field::{criticality_rank, standard_criticality};
-use crate::row::Row;
+use crate::field::{MOST_CRITICAL, criticality_rank, standard_criticality};
+use crate::row::{Row, Source};
 
 /// A class that a device may have.
 #[derive(Clone, Copy)]
@@ -31,6 +31,12 @@ impl Row {
 
         all.min_by_key(|criticality| criticality_rank(criticality))
             .unwrap_or_default()
+    }
+
+    /// Whether it is life support although that is not declared, so that nodes do not know it.
+    #[must_use]
+    pub fn is_life_support_by_class(&self) -> bool {
+        self.criticality_source == Source::Class && self.criticality == MOST_CRITICAL
     }
 
     /// Whether a class with this fingerprint would decide on its criticality.

@@ -87,6 +87,9 @@ impl Join<'_> {
         row.is_port_filtered = self.is_port_filtered(device);
         parts.direct.add_to(&mut row, &self.diagnoser);
         self.summarize(&mut row);
+        if row.is_life_support_by_class() {
+            crate::route_verdict::set_life_support(&mut row.route_verdicts);
+        }
         row.state = self.state(&row, device);
         row.is_order_unconfirmed = row.state == State::Contained
             && (!device.containment.settled || self.diagnoser.may_be_bypassed(&row.gateway));

@@ -22,6 +22,9 @@ pub struct RouteVerdict {
     /// Whether the device is expected to get through, and does not.
     #[serde(skip)]
     pub is_fault: bool,
+    /// What replaces it if the device's class is life support.
+    #[serde(skip)]
+    pub of_life_support: Option<Box<Self>>,
 }
 
 impl RouteVerdict {
@@ -29,6 +32,11 @@ impl RouteVerdict {
     #[must_use]
     pub fn new(route: &RouteDelivery, now_ms: u64) -> Self {
         let lasts_ms = u64::try_from(route.lasts.as_millis()).unwrap_or(u64::MAX);
+        let of_life_support = route.may_be_life_support.then(|| {
+            let mut route = route.clone();
+            route.set_life_support();
+            Box::new(Self::new(&route, now_ms))
+        });
 
         Self {
             service: route.service.clone(),
@@ -38,6 +46,7 @@ impl RouteVerdict {
             since_ms: now_ms.saturating_sub(lasts_ms),
             usual_pause: route.usual_pause,
             is_fault: route.is_fault(),
+            of_life_support,
         }
     }
 }
@@ -52,8 +61,20 @@ pub(crate) fn by_device(delivery: Option<&ClusterDelivery>, now_ms: u64) -> Rout
         of_device.push(RouteVerdict::new(route, now_ms));
     }
 
-    for of_device in all.values_mut() {
-        of_device.sort_by_key(|verdict| std::cmp::Reverse(verdict.state));
-    }
+    all.values_mut().for_each(|of_device| sort(of_device));
     all
+}
+
+/// Judges a device's routes as those of life support, which nodes cannot do by a class.
+pub(crate) fn set_life_support(verdicts: &mut [RouteVerdict]) {
+    for verdict in &mut *verdicts {
+        if let Some(replacement) = verdict.of_life_support.take() {
+            *verdict = *replacement;
+        }
+    }
+    sort(verdicts);
+}
+
+fn sort(verdicts: &mut [RouteVerdict]) {
+    verdicts.sort_by_key(|verdict| std::cmp::Reverse(verdict.state));
 }

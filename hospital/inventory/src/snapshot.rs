@@ -15,7 +15,7 @@ use kms_client::model::{EdgeGroups, GatewayRole};
 use crate::declared::Declared;
 use crate::declared_mac::{match_declared_macs, observed_macs};
 use crate::diagnose::{Diagnoser, Diagnosis};
-use crate::field::MOST_CRITICAL;
+use crate::field::{MOST_CRITICAL, standard_criticality};
 use crate::gateway_row::GatewayRow;
 use crate::join::{Join, Parts};
 use crate::notice::Notice;
@@ -166,6 +166,17 @@ impl Snapshot {
         self.notices.iter().cloned().chain(loss).collect()
     }
 
+    /// Whether a class makes this device life support. `None` if the classes were not read, or the
+    /// collector has no record of the device.
+    #[must_use]
+    pub fn is_life_support_by_class(&self, device: &str) -> Option<bool> {
+        let row = self.row(device).filter(|_| !self.may_lack_critical_class)?;
+        let is_seen = row.observed.as_ref().is_some_and(|it| it.last_seen_ms > 0);
+
+        let is_life_support = row.is_life_support_by_class();
+        (is_life_support || is_seen).then_some(is_life_support)
+    }
+
     /// Diagnoses a row, from the same evidence as its state.
     #[must_use]
     pub fn diagnose(&self, row: &Row) -> Diagnosis {
@@ -254,7 +265,8 @@ pub(crate) async fn read_both<T: Default, F: Future<Output = T>>(
 /// A class applies by a fingerprint, which only the collector has.
 fn may_lack_critical_class(declared: &Declared, observed: &Observed) -> bool {
     let mut classes = declared.classes.values();
-    let has_critical_class = classes.any(|class| class.value.criticality == MOST_CRITICAL);
+    let has_critical_class =
+        classes.any(|class| standard_criticality(&class.value.criticality) == MOST_CRITICAL);
 
     declared.lacks_classes || (has_critical_class && observed.now_ms.is_none())
 }

@@ -174,6 +174,7 @@ impl Client {
         let end = v1::EndReport {
             segments: report.segments.iter().map(Into::into).collect(),
             continued_copies: copies.map(|id| id.to_vec().into()).collect(),
+            number: report.number,
         };
 
         let request = v1::ReportArchiveRequest {

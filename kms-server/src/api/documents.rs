@@ -175,7 +175,17 @@ pub(crate) fn confirmed_time_ms(node: &NodeContext) -> u64 {
 
 /// For callers that may not read documents. `None` if a segment cannot be read.
 pub(crate) fn has_enforced_segments(node: &NodeContext) -> Option<bool> {
-    let first = key(DocumentKind::Segment, "");
+    let is_enforced = |segment: Segment| segment.enforced_ms != 0;
+    any(node, DocumentKind::Segment, is_enforced)
+}
+
+/// Whether a document of this kind matches. `None` if one cannot be read.
+pub(crate) fn any<T: DeserializeOwned>(
+    node: &NodeContext,
+    kind: DocumentKind,
+    matches: impl Fn(T) -> bool,
+) -> Option<bool> {
+    let first = key(kind, "");
     let stored: Vec<_> = node.replica.read(|index| {
         let all = index.documents(&first);
         all.map(|(name, it)| (name.to_owned(), it.clone()))
@@ -183,10 +193,9 @@ pub(crate) fn has_enforced_segments(node: &NodeContext) -> Option<bool> {
     });
 
     for (name, document) in stored {
-        let path = RecordPath::document(&key(DocumentKind::Segment, &name));
+        let path = RecordPath::document(&key(kind, &name));
         let body = node.crypto.open_record(&path, &document.sealed).ok()?;
-        let segment: Segment = serde_json::from_slice(body.expose()).ok()?;
-        if segment.enforced_ms != 0 {
+        if matches(serde_json::from_slice(body.expose()).ok()?) {
             return Some(true);
         }
     }

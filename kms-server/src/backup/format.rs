@@ -41,6 +41,9 @@ pub struct Header {
     pub name: Option<String>,
     /// The cluster's count of changes.
     pub changes: u64,
+    /// Whether the cluster had stored `index` as announced before this file was written.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub announced: bool,
     pub key_ring_revision: u64,
     /// The oldest term that records may be under.
     pub oldest_term: u32,

@@ -36,7 +36,7 @@ pub(crate) use generations::{GenerationSearch, OtherGeneration};
 pub(crate) use known_target::KnownTarget;
 pub(crate) use names::{epoch_in_name, full_name, increment_name, scheduled_name};
 pub use read::Inspected;
-pub(crate) use rollback::{History, Rollback, RollbackSearch};
+pub(crate) use rollback::{History, Progress, Rollback, RollbackSearch};
 pub use target::{Target, TargetSettings, Upload};
 pub use verify::Verified;
 pub(crate) use verify::{Contents, verify_written};

@@ -4,14 +4,14 @@
 //! If they went on writing increments, a restore would mix those with the ones of the lost time.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::{Path, PathBuf};
+use std::{fmt, io};
 
 use common::generation::Generation;
 
-use super::Target;
 use super::names::{FULL, parse_increment_name};
 use super::read::FileReader;
+use super::{BackupError, Target};
 use crate::state::{BackupRecord, Index};
 
 /// Why a node deletes nothing permanently. It is displayed with what to do.
@@ -54,6 +54,12 @@ impl History {
         }
     }
 
+    /// Whether `name` is an increment of a listed backup, and so a file of this cluster.
+    fn continues_listed(&self, name: &str) -> bool {
+        let mut ids = self.listed.iter().map(|it| hex::encode(it.backup_id));
+        parse_increment_name(name).is_some_and(|(id, _)| ids.any(|listed| listed == id))
+    }
+
     /// Those of `names` that may have more than the list says: full backups that it lacks, and the
     /// last increment of each backup, if the list ends before that.
     fn unaccounted<'a>(&self, names: &'a [String]) -> Vec<&'a String> {
@@ -81,6 +87,25 @@ impl History {
     }
 }
 
+/// How far the cluster had come when it wrote a file.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Progress {
+    changes: u64,
+    /// The file's log index, if the cluster had stored that before.
+    announced: Option<u64>,
+}
+
+impl Progress {
+    /// Whether the file has changes that this state lacks. The count shows that only until the
+    /// cluster has made as many other changes, and an announcement for good.
+    pub(crate) fn is_ahead_of(self, index: &Index) -> bool {
+        let saved = index.backups().map(|it| it.through.changes).max();
+        let is_unannounced = self.announced > Some(index.announced_backup());
+
+        self.changes > index.changes() || (is_unannounced && Some(self.changes) > saved)
+    }
+}
+
 /// Searches a target repeatedly. All calls block.
 pub(crate) struct RollbackSearch {
     /// Has the name of the file that was found. The cluster's count of changes soon passes that of
@@ -88,9 +113,8 @@ pub(crate) struct RollbackSearch {
     record: PathBuf,
     /// The same, since a full disk may prevent the record.
     found: Option<String>,
-    /// The count of changes of each file whose header was read; `None` for another cluster's or
-    /// generation's.
-    changes: BTreeMap<String, Option<u64>>,
+    /// Of each file whose header was read; `None` for another cluster's or generation's.
+    progress: BTreeMap<String, Option<Progress>>,
 }
 
 impl RollbackSearch {
@@ -99,7 +123,7 @@ impl RollbackSearch {
         Self {
             found: std::fs::read_to_string(&record).ok(),
             record,
-            changes: BTreeMap::new(),
+            progress: BTreeMap::new(),
         }
     }
 
@@ -118,30 +142,54 @@ impl RollbackSearch {
         self.found = found;
     }
 
-    /// Of the files of this generation that `history` does not account for, the one with the most
-    /// changes, and their count.
-    pub(crate) fn furthest_unlisted(
+    /// The files of this generation that `history` does not account for.
+    ///
+    /// # Errors
+    /// When one of them cannot be read now, so that nothing is ruled out.
+    pub(crate) fn unlisted(
         &mut self,
         target: &Target,
         names: &[String],
         history: &History,
-    ) -> Option<(u64, String)> {
-        self.changes.retain(|it, _| names.binary_search(it).is_ok());
+    ) -> io::Result<Vec<(String, Progress)>> {
+        self.progress
+            .retain(|it, _| names.binary_search(it).is_ok());
 
-        let changes_of = |name: &String| {
-            if !self.changes.contains_key(name) {
-                // A file that cannot be read now is tried again next time.
-                let header = FileReader::begin(target.read(name).ok()?).ok()?.header;
-                let is_own = header.cluster_id == history.cluster_id
-                    && header.generation() == history.generation;
-                self.changes
-                    .insert(name.clone(), is_own.then_some(header.changes));
+        let mut found = Vec::new();
+        for name in history.unaccounted(names) {
+            if !self.progress.contains_key(name) {
+                match read_progress(target, name, history) {
+                    Ok(progress) => self.progress.insert(name.clone(), progress),
+                    Err(BackupError::Io(error))
+                        if error.kind() != io::ErrorKind::NotFound
+                            && history.continues_listed(name) =>
+                    {
+                        return Err(io::Error::new(error.kind(), format!("{name}: {error}")));
+                    }
+                    // It is damaged, or may be another cluster's. It is tried again next time.
+                    Err(_) => continue,
+                };
             }
-            Some((self.changes[name]?, name.clone()))
-        };
-        let unaccounted = history.unaccounted(names).into_iter();
-        unaccounted.filter_map(changes_of).max()
+            found.extend(self.progress[name].map(|progress| (name.clone(), progress)));
+        }
+        Ok(found)
     }
+}
+
+/// `None` for a file of another cluster or generation.
+fn read_progress(
+    target: &Target,
+    name: &str,
+    history: &History,
+) -> Result<Option<Progress>, BackupError> {
+    let header = FileReader::begin(target.read(name)?)?.header;
+    let is_own =
+        header.cluster_id == history.cluster_id && header.generation() == history.generation;
+
+    Ok(is_own.then_some(Progress {
+        changes: header.changes,
+        announced: header.announced.then_some(header.index),
+    }))
 }
 
 const RECORD: &str = "rolled-back";

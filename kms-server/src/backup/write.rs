@@ -125,6 +125,7 @@ impl Source<'_> {
             location: String::new(),
             name: None,
             changes: *changes,
+            announced: false,
             key_ring_revision: ring.revision,
             oldest_term: ring.oldest_term,
             seals: ring.seals.iter().map(SealSummary::from).collect(),

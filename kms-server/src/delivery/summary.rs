@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use routes::delivery::{
     CORE_UNREACHABLE, ClusterDelivery, DeliveryReport, DeliveryState, FORMER_HOST, RouteDelivery,
-    SpareFault, is_quiet,
+    SpareFault,
 };
 
 /// `reports` has the gateways that run. `incarnation_of` returns the current one of a core.
@@ -68,6 +68,7 @@ fn verdict(reported: &[RouteDelivery]) -> Option<RouteDelivery> {
     let mut verdict = reported.iter().max_by_key(weight)?.clone();
     verdict.is_used = reported.iter().any(|route| route.is_used);
     verdict.is_absent = false;
+    verdict.may_be_life_support = false;
 
     // After a move of the floating address, only the former holder knows the device's habits.
     verdict.quiet_for = reported.iter().filter_map(|it| it.quiet_for).min();
@@ -75,17 +76,8 @@ fn verdict(reported: &[RouteDelivery]) -> Option<RouteDelivery> {
     let most_recent = most_recent.min_by_key(|it| it.quiet_for.unwrap_or(Duration::MAX));
     verdict.usual_pause = most_recent.and_then(|it| it.usual_pause);
 
-    if let (Some(quiet_for), Some(usual_pause)) = (verdict.quiet_for, verdict.usual_pause)
-        && is_quiet(quiet_for, usual_pause)
-        && verdict.state != DeliveryState::Failing
-    {
-        // A device that waits for an answer on a path that fails is not quiet by itself.
-        verdict.state = if verdict.has_failure() {
-            DeliveryState::Failing
-        } else {
-            DeliveryState::Quiet
-        };
-        verdict.lasts = quiet_for;
+    if reported.iter().any(|route| route.is_life_support) {
+        verdict.set_life_support();
     }
     Some(verdict)
 }

@@ -9,7 +9,7 @@ use routes::delivery::{
 };
 
 use super::received::fair_share;
-use super::{ReceivedReports, summarize};
+use super::{Received, ReceivedReports, query_for_pairs, summarize};
 
 fn route(state: DeliveryState) -> RouteDelivery {
     RouteDelivery {
@@ -76,6 +76,7 @@ fn a_route_that_was_never_used_is_no_fault() {
 fn life_support_is_quiet_only_if_no_member_gets_its_traffic() {
     let former_holder = RouteDelivery {
         is_passive: true,
+        is_life_support: true,
         quiet_for: Some(Duration::from_secs(60)),
         usual_pause: Some(Duration::from_secs(1)),
         ..route(Ready)
@@ -96,9 +97,31 @@ fn life_support_is_quiet_only_if_no_member_gets_its_traffic() {
 }
 
 #[test]
+fn the_pause_of_another_device_is_no_fault_and_needs_the_reports_of_all_its_gateways() {
+    let paused = RouteDelivery {
+        quiet_for: Some(Duration::from_secs(60)),
+        usual_pause: Some(Duration::from_secs(1)),
+        ..route(Ready)
+    };
+    assert_eq!(summary([report(paused.clone())]).faults().count(), 0);
+
+    let query = DeliveryQuery::default();
+    assert!(query.includes(&paused));
+    let received = [Received {
+        gateway: "edge-1".to_owned(),
+        age: Duration::ZERO,
+        report: report(paused),
+    }];
+    let wider = query_for_pairs(&query, &received, true);
+    assert_eq!(wider.unwrap().devices, ["vent-1"]);
+    assert_eq!(query_for_pairs(&query, &received, false), None);
+}
+
+#[test]
 fn quiet_life_support_on_a_path_that_has_just_failed_is_not_blamed() {
     let waiting = RouteDelivery {
         reason: "CORE_UNREACHABLE".to_owned(),
+        is_life_support: true,
         quiet_for: Some(Duration::from_secs(16)),
         usual_pause: Some(Duration::from_secs(1)),
         ..route(DeliveryState::Unknown)

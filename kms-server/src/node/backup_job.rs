@@ -201,7 +201,9 @@ async fn save(node: &Arc<NodeContext>, base: Option<BackupRecord>) -> Result<(),
     let own = Arc::clone(node);
     let ring = node.crypto.ring()?;
     let keys = Arc::clone(&ring);
-    let (target, prepared) = blocking(move || prepare(&own, &keys, base.as_ref())).await?;
+    let (target, mut prepared) = blocking(move || prepare(&own, &keys, base.as_ref())).await?;
+    prepared.header.announced = backup_rollback::announce(node, prepared.header.index).await;
+
     let header = prepared.header.clone();
     let backup = header.to_record()?;
     let backup_id = backup.backup_id;

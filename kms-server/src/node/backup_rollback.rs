@@ -13,9 +13,10 @@ use ward_proto::peer::v1::GetNodeStatusRequest;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::write_tasks::blocking;
-use crate::backup::{BackupError, History, Rollback};
+use crate::backup::{BackupError, History, Progress, Rollback};
 use crate::raft::MemberStatus;
-use crate::state::Index;
+use crate::state::FORMAT_REGISTER;
+use crate::state::commands::{AnnounceBackup, Command};
 
 /// Refuses while the target has changes that this cluster lacks, or if that cannot be decided.
 pub(super) async fn check(node: &Arc<NodeContext>) -> Result<(), ApiError> {
@@ -30,17 +31,16 @@ pub(super) async fn check(node: &Arc<NodeContext>) -> Result<(), ApiError> {
         let history = own
             .replica
             .read(|index| History::of(index, cluster_id, generation));
-        let unlisted = search.furthest_unlisted(&target, &names, &history);
+        let unlisted = search.unlisted(&target, &names, &history)?;
         Ok((search, names, unlisted))
     });
     let (mut search, names, unlisted) = listing.await.map_err(BackupError::Io)?;
 
     let mut found = search.found().filter(|name| names.contains(name));
-    if let (None, Some((changes, name))) = (&found, unlisted) {
-        found = if lacks_changes(node, changes).await? {
-            Some(name)
-        } else {
-            found_by_others(node, &names).await
+    if found.is_none() && !unlisted.is_empty() {
+        found = match file_ahead(node, &unlisted).await? {
+            Some(name) => Some(name),
+            None => found_by_others(node, &names).await,
         };
     }
 
@@ -69,17 +69,34 @@ pub(super) async fn try_first_check(node: &Arc<NodeContext>) {
     }
 }
 
-/// Whether a file that was listed before this call has more changes than the cluster.
-async fn lacks_changes(node: &NodeContext, changes: u64) -> Result<bool, ApiError> {
-    let is_behind = || node.replica.read(Index::changes) < changes;
-    if is_behind() {
+/// Stores that the state at `index` is about to be written. Returns whether that has succeeded. The
+/// file is written in any case: the last changes of a cluster that cannot write matter most.
+pub(super) async fn announce(node: &NodeContext, index: u64) -> bool {
+    if node.replica.read(|it| it.format_version()) < FORMAT_REGISTER {
+        return false;
+    }
+
+    let stored = node.propose(Command::AnnounceBackup(AnnounceBackup(index)));
+    matches!(timeout(ANNOUNCEMENT_TIMEOUT, stored).await, Ok(Ok(_)))
+}
+
+/// Of files that were listed before this call, one with changes that the cluster lacks.
+async fn file_ahead(
+    node: &NodeContext,
+    files: &[(String, Progress)],
+) -> Result<Option<String>, ApiError> {
+    let find = || {
+        let is_ahead = |file: &&(_, Progress)| node.replica.read(|it| file.1.is_ahead_of(it));
+        files.iter().rfind(is_ahead).map(|(name, _)| name.clone())
+    };
+    if find().is_some() {
         // Whatever the file has was committed before this barrier, also by another leader.
         node.replica.read_barrier().await?;
     }
-    Ok(is_behind())
+    Ok(find())
 }
 
-/// A node that starts after the cluster has made as many changes as it lost cannot see the loss.
+/// In a file without an announcement, a node that starts late may not see the loss any more.
 async fn found_by_others(node: &NodeContext, names: &[String]) -> Option<String> {
     let members = node.replica.status().members;
     let others = members.into_iter().filter(|it| it.node_id != node.id);
@@ -95,6 +112,8 @@ async fn found_by(node: &NodeContext, other: MemberStatus) -> Option<String> {
     let response = timeout(node.peers.status_timeout, response).await;
     response.ok()?.ok()?.rollback_file
 }
+
+const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The job that writes backups waits longer.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,7 +1,7 @@
 //! Values of the register of holds, archives and retention periods.
 
 use common::register::ArchiveLocation;
-use common::register::end::NewestSegment;
+use common::register::end::{ArchiveEnd, NewestSegment};
 use common::register::hold::Hold;
 use common::register::retention::{Period, Schedule, ShorterPeriod, StoredSchedule};
 
@@ -17,6 +17,7 @@ pub(super) fn ids() -> Vec<RecordId> {
         RecordId::Schedule([1; 16]),
         RecordId::AcceptedLoss(key(1), 2),
         RecordId::ArchiveEnd([1; 16]),
+        RecordId::AnnouncedBackup,
     ]
 }
 
@@ -47,7 +48,12 @@ pub(super) fn records() -> Vec<Record> {
         Record::WrittenArchive(Some([1; 16])),
         Record::Schedule(Box::new(schedule())),
         Record::AcceptedLoss(Box::new(loss())),
-        Record::ArchiveEnd(end()),
+        Record::ArchiveEnd(Box::new(ArchiveEnd {
+            segments: end(),
+            number: 6,
+            reported_ms: 7,
+        })),
+        Record::AnnouncedBackup(8),
     ]
 }
 
@@ -92,6 +98,7 @@ pub(super) fn commands() -> Vec<Command> {
             loss: loss(),
         })),
         report_end(),
+        Command::AnnounceBackup(AnnounceBackup(8)),
     ]
 }
 
@@ -101,6 +108,7 @@ fn report_end() -> Command {
         archive_id: [1; 16],
         segments: end(),
         continued_copies: vec![[5; 16]],
+        number: 6,
     }))
 }
 

@@ -41,9 +41,11 @@ pub struct RouteDelivery {
     pub quiet_for: Option<Duration>,
     pub usual_pause: Option<Duration>,
     pub failing_paths: Vec<FailingPath>,
-    /// Nodes fill this field and the next.
+    /// Nodes fill this field and the following ones.
     pub gateway: String,
     pub is_absent: bool,
+    /// It depends on the device's class. [`Self::apply_class`] decides it.
+    pub may_be_life_support: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -174,7 +176,51 @@ impl RouteDelivery {
     /// quiet, so each of those is.
     #[must_use]
     pub fn is_notable(&self) -> bool {
-        self.has_problem() || self.is_life_support
+        self.has_problem() || self.is_life_support || self.unusual_pause().is_some()
+    }
+
+    /// For how long the device has sent nothing, if life support would be quiet after that time.
+    #[must_use]
+    pub fn unusual_pause(&self) -> Option<Duration> {
+        let usual_pause = self.usual_pause?;
+        self.quiet_for.filter(|time| is_quiet(*time, usual_pause))
+    }
+
+    /// Judges the route as one of life support, for which an unusual pause is a fault.
+    pub fn set_life_support(&mut self) {
+        self.is_life_support = true;
+        self.may_be_life_support = false;
+
+        if let Some(pause) = self.unusual_pause()
+            && self.state != DeliveryState::Failing
+        {
+            // A device that waits for an answer on a path that fails is not quiet by itself.
+            self.state = if self.has_failure() {
+                DeliveryState::Failing
+            } else {
+                DeliveryState::Quiet
+            };
+            self.lasts = pause;
+        }
+    }
+
+    /// Takes whether the device's class makes it life support; `None` if that is not known.
+    pub fn apply_class(&mut self, is_life_support: Option<bool>) {
+        match is_life_support {
+            Some(true) if self.may_be_life_support => self.set_life_support(),
+            Some(_) => self.may_be_life_support = false,
+            None => {}
+        }
+    }
+
+    /// Whether it is a fault if its device is life support by its class, and none otherwise.
+    #[must_use]
+    pub fn is_undecided(&self) -> bool {
+        let is_expected = self.is_used && !self.is_absent;
+        self.may_be_life_support
+            && is_expected
+            && self.unusual_pause().is_some()
+            && !self.is_fault()
     }
 
     #[must_use]
@@ -244,6 +290,11 @@ impl ClusterDelivery {
     /// The routes that fail the check.
     pub fn faults(&self) -> impl Iterator<Item = &RouteDelivery> {
         self.routes.iter().filter(|route| route.is_fault())
+    }
+
+    /// The routes whose devices' classes decide whether they fail the check.
+    pub fn undecided(&self) -> impl Iterator<Item = &RouteDelivery> {
+        self.routes.iter().filter(|route| route.is_undecided())
     }
 }
 

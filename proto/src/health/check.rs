@@ -102,6 +102,15 @@ impl AreaResults {
         all
     }
 
+    pub(super) fn replace_delivery(&mut self, verdicts: &[(Subject, Verdict)]) {
+        self.problems.retain(|it| it.area != Area::Delivery);
+        self.confirmed.remove(&Area::Delivery);
+
+        for (_, verdict) in verdicts {
+            self.add(Area::Delivery, &Owner::Cluster, verdict.clone());
+        }
+    }
+
     pub(super) fn verdict(&self, area: Area, name_of: impl Fn(u64) -> String) -> AreaVerdict {
         let found = self.problems.iter().filter(|it| it.area == area);
         self.sum_up(area, found.collect(), name_of)

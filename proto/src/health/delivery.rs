@@ -24,6 +24,7 @@ pub(super) fn assess(delivery: Option<&ClusterDelivery>) -> Vec<(Subject, Verdic
         let missing = format!("no recent report of {ids}; start or upgrade it");
         problems.push(Problem::CheckUnconfirmed { missing });
     }
+    problems.extend(undecided(delivery));
 
     if problems.is_empty() && delivery.has_routes {
         let good = Status::observed_now(EVIDENCE);
@@ -34,6 +35,23 @@ pub(super) fn assess(delivery: Option<&ClusterDelivery>) -> Vec<(Subject, Verdic
     numbered
         .map(|(number, problem)| (Subject::Delivery(number), problem.into()))
         .collect()
+}
+
+/// Only a caller who can ask the collector knows whether these devices are life support.
+fn undecided(delivery: &ClusterDelivery) -> Option<Problem> {
+    let mut devices: Vec<_> = delivery.undecided().map(|route| &route.device).collect();
+    devices.dedup();
+
+    let who = if devices.first()?.is_empty() {
+        "a device".to_owned()
+    } else {
+        first_of(&devices, NAMES_SHOWN)
+    };
+    let missing = format!(
+        "an unusual pause of {who}, which may be life support by a class; check as an operator \
+         while the collector answers, or declare it with `ward device edit ID --criticality`"
+    );
+    Some(Problem::CheckUnconfirmed { missing })
 }
 
 pub(super) const EVIDENCE: &str = "every gateway reported, and no route in use or spare fails";

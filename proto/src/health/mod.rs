@@ -152,6 +152,26 @@ impl Health {
         self.delivery.as_ref()
     }
 
+    /// Judges the routes again with what the classes of their devices say, which nodes do not know.
+    /// `is_life_support` takes a device's id, and returns `None` if its class is not known.
+    #[doc(hidden)]
+    pub fn apply_classes(&mut self, is_life_support: impl Fn(&str) -> Option<bool>) {
+        let Some(delivery) = &mut self.delivery else {
+            return;
+        };
+        for route in &mut delivery.routes {
+            if route.may_be_life_support {
+                route.apply_class(is_life_support(&route.device));
+            }
+        }
+
+        let verdicts = delivery::assess(Some(delivery));
+        self.area_results.replace_delivery(&verdicts);
+        self.verdicts
+            .retain(|subject, _| !matches!(subject, Subject::Delivery(_)));
+        self.verdicts.extend(verdicts);
+    }
+
     /// False only if the node has reported that no network segment is enforced.
     #[must_use]
     pub fn may_have_enforced_segments(&self) -> bool {

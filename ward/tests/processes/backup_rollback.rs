@@ -137,6 +137,24 @@ fn a_node_that_was_put_back_stops_writing_to_the_backups_that_have_its_lost_keys
 
 #[test]
 #[ignore = "ci: real processes"]
+fn a_rollback_is_found_after_more_changes_than_were_lost() {
+    let mut site = Site::start();
+    site.lose(&["key add lost"]);
+    site.unmount();
+
+    for name in ["a", "b"] {
+        start(&mut site.real, 1);
+        site.real.json(&["key", "add", name]);
+        site.real.stop(1);
+    }
+
+    site.mount();
+    start(&mut site.real, 1);
+    until_rollback_is_reported(&site.real);
+}
+
+#[test]
+#[ignore = "ci: real processes"]
 fn a_rollback_of_three_nodes_stops_every_later_leader_and_every_copy_of_an_audit_log() {
     let mut site = Site::of(3);
     let all = [1, 2, 3];

@@ -62,7 +62,12 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
     record_view(state, session, None).await?;
     let current = state.cache.get()?;
     let actor = state.actor(session)?;
-    let report = Box::pin(actor.client.cluster_report_with_security());
+    let report = Box::pin(async {
+        let (mut report, review) = actor.client.cluster_report_with_security().await?;
+        let is_life_support = |device: &str| current.snapshot.is_life_support_by_class(device);
+        report.health.apply_classes(is_life_support);
+        Ok::<_, Error>((report, review))
+    });
     let (report, collector) = tokio::join!(
         timeout(CLUSTER_STATUS_WAIT, report),
         Box::pin(collector_status(current.answering_collector()))

@@ -5,6 +5,7 @@ use std::mem::{Discriminant, discriminant};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::status::Status;
+use inventory::Snapshot;
 use kms_client::Client;
 use kms_client::health::{Area, AreaVerdict, Health, Problem, Subject, Verdict};
 use kms_client::model::GatewayHealth;
@@ -58,18 +59,20 @@ impl ClusterCache {
     }
 
     /// Requests the status. Returns whether the health of a gateway or a route has changed.
-    pub(super) async fn read(&self, client: &Client) -> bool {
+    /// `inventory` has the classes of devices.
+    pub(super) async fn read(&self, client: &Client, inventory: &Snapshot) -> bool {
         let report = Box::pin(client.cluster_report_with_delivery(DeliveryQuery::default()));
         let answer = timeout(CLUSTER_STATUS_WAIT, report).await;
         let mut latest = self.latest();
-        let Ok(Ok(report)) = answer else {
+        let Ok(Ok(mut report)) = answer else {
             let notice = "the health of the cluster is not known; see `ward cluster status`";
             latest.notices = vec![notice.to_owned()];
             latest.delivery = None;
             return false;
         };
 
-        let health = &report.health;
+        let health = &mut report.health;
+        health.apply_classes(|device| inventory.is_life_support_by_class(device));
         latest.notices = [Subject::Nodes, Subject::Generation, Subject::AutomaticSeals]
             .iter()
             .filter_map(|subject| health.verdict(subject).map(Verdict::status))

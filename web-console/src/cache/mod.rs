@@ -89,7 +89,7 @@ impl Cache {
             cluster: ClusterCache::default(),
             cases: CaseCache::default(),
         };
-        cache.cluster.read(&cache.client).await;
+        cache.read_cluster().await;
         cache.read_declared().await?;
         let findings = cache.read_findings(COLLECTOR_STATUS_WAIT);
         tokio::join!(Box::pin(cache.read_observed()), findings);
@@ -171,10 +171,16 @@ impl Cache {
         loop {
             sleep(CLUSTER_STATUS_PAUSE).await;
             self.until_used().await;
-            if self.cluster.read(&self.client).await {
+            if self.read_cluster().await {
                 self.invalidate();
             }
         }
+    }
+
+    /// Returns whether the health of a gateway or a route has changed.
+    async fn read_cluster(&self) -> bool {
+        let inventory = Arc::clone(&self.current.borrow().snapshot);
+        self.cluster.read(&self.client, &inventory).await
     }
 
     async fn declared_loop(&self) -> Infallible {

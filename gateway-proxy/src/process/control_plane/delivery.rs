@@ -9,7 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use kms_client::Client;
 use routes::delivery::{
-    DeliveryReport, DeliveryState, REPORT_INTERVAL, ReportAnswer, RouteDelivery, is_quiet,
+    DeliveryReport, DeliveryState, REPORT_INTERVAL, ReportAnswer, RouteDelivery,
 };
 use sys::clock::monotonic;
 use sys::task::AbortOnDrop;
@@ -209,7 +209,7 @@ impl Monitor {
         let is_in_pair = self.is_in_pair();
         let mut routes: Vec<_> = routes.filter(|it| is_in_pair || has_content(it)).collect();
 
-        routes.sort_by_key(|route| (!route.is_life_support, !route.has_problem()));
+        routes.sort_by_key(|it| (!it.is_life_support, !it.has_problem(), !it.is_notable()));
         let mut bytes = 0;
         routes.retain(|route| {
             bytes += size_of_message(route);
@@ -229,17 +229,17 @@ impl Monitor {
 }
 
 fn has_content(route: &RouteDelivery) -> bool {
-    route.state != DeliveryState::Unknown || !route.reason.is_empty() || route.is_notable()
+    let has_evidence = route.state != DeliveryState::Unknown || !route.reason.is_empty();
+
+    // Its traffic here ends the pause that another edge of its group sees.
+    has_evidence || route.quiet_for.is_some() || route.is_notable()
 }
 
 /// What is left differs only after a change that the nodes should know of.
 fn without_times(mut report: DeliveryReport) -> DeliveryReport {
     for route in &mut report.routes {
-        let usual_pause = route.usual_pause.unwrap_or_default();
         route.lasts = Duration::ZERO;
-        route.quiet_for = route
-            .quiet_for
-            .and_then(|time| is_quiet(time, usual_pause).then_some(Duration::ZERO));
+        route.quiet_for = route.unusual_pause().map(|_| Duration::ZERO);
     }
     report
 }

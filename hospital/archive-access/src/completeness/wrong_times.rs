@@ -37,20 +37,30 @@ fn warning(dir: &Path, period: &Range<u64>) -> Option<String> {
         }
     };
     offsets.retain(|it| it.hides_objects_of(period));
+    offsets.sort_by_key(|it| it.offset_ms.is_none());
     let (first, others) = offsets.split_first()?;
+
+    let Some(offset_ms) = first.offset_ms else {
+        return Some(format!(
+            "the clock that dated {} could not be compared with the cluster's {}, so objects of \
+             that time may have other times: omit --from and --to",
+            dir.display(),
+            times(first.from_ms, offsets.last()?.to_ms),
+        ));
+    };
 
     let others = match others.len() {
         0 => String::new(),
         count => format!(
-            ", and it was wrong in {}",
-            counted(count as u64, "later period")
+            ", and it was wrong or not compared in {}",
+            counted(count as u64, "other period")
         ),
     };
     Some(format!(
         "the clock that dated {} was {} the cluster's {}, so objects of that time are dated \
          {}{others}: widen or omit --from and --to",
         dir.display(),
-        ClockOffset::describe(first.offset_ms),
+        ClockOffset::describe(offset_ms),
         times(first.from_ms, first.to_ms),
         times(
             first.dated(first.from_ms),

@@ -34,7 +34,7 @@ fn describe(index: &Index, archive: KnownArchive, all_ids: &[[u8; 16]]) -> Archi
     let is_original =
         |it: &[u8; 16]| id == Some(KnownArchive::id_of_copy(&archive.gateway_id, *it));
     let ledger_id = all_ids.iter().copied().find(is_original).or(id);
-    let end = id.iter().flat_map(|id| index.archive_end(id));
+    let end = id.iter().flat_map(|id| &index.archive_end(id).segments);
     ArchiveStatus {
         end: end.map(Into::into).collect(),
         archive_id: ledger_id

@@ -6,14 +6,14 @@ use std::ops::Range;
 
 use common::document::DocumentKind;
 use routes::delivery::{
-    CORE_NOT_LISTED, ClusterDelivery, DeliveryQuery, DeliveryReport, SpareFault,
+    CORE_NOT_LISTED, ClusterDelivery, DeliveryQuery, DeliveryReport, RouteDelivery, SpareFault,
 };
 use serde::Deserialize;
 use ward_proto::health::gateway_runs;
 use ward_proto::v1::{self, GatewayStatus};
 
 use crate::api::context::NodeContext;
-use crate::api::{delivery_reports, documents};
+use crate::api::{criticality, delivery_reports, documents};
 use crate::delivery::{Received, query_for_pairs, summarize};
 use crate::paths::unlisted_cores;
 use crate::state::{Index, Role};
@@ -25,7 +25,8 @@ pub(super) async fn of(
     query: &DeliveryQuery,
     mut received: Vec<Received>,
 ) -> v1::ClusterDelivery {
-    if let Some(wider) = query_for_pairs(query, &received) {
+    let has_critical_class = criticality::may_have_life_support_class(node);
+    if let Some(wider) = query_for_pairs(query, &received, has_critical_class) {
         received = delivery_reports::at_all_nodes(node, &wider).await;
     }
 
@@ -41,10 +42,36 @@ pub(super) async fn of(
     });
 
     let now_ms = node.replica.agreed_ms();
-    for route in delivery.routes.iter_mut().filter(|it| it.is_fault()) {
-        route.is_absent = is_absent(node, &route.device, now_ms);
+    for route in &mut delivery.routes {
+        route.may_be_life_support = has_critical_class && depends_on_class(node, route);
+        if !route.is_life_support && !route.may_be_life_support {
+            // Without every member's report they may be wrong, and no status needs them.
+            route.quiet_for = None;
+            route.usual_pause = None;
+        }
+        if route.is_fault() || route.is_undecided() {
+            route.is_absent = is_absent(node, &route.device, now_ms);
+        }
     }
+
+    delivery.routes.retain(|route| query.includes(route));
     fitted(delivery).into()
+}
+
+/// What is declared of a device comes before its class.
+fn depends_on_class(node: &NodeContext, route: &RouteDelivery) -> bool {
+    if route.is_life_support {
+        return false;
+    }
+
+    let device = node
+        .replica
+        .read(|index| index.device(&route.device).cloned());
+    device.is_some_and(|it| {
+        criticality::declared(node, &it)
+            .unwrap_or_default()
+            .is_empty()
+    })
 }
 
 /// For a caller who may not list routes.
@@ -109,7 +136,7 @@ fn fitted(mut delivery: ClusterDelivery) -> ClusterDelivery {
     delivery.spare_faults.truncate(SPARE_FAULTS_MAX);
 
     let routes = &mut delivery.routes;
-    routes.sort_by_key(|route| (!route.is_fault(), !route.is_life_support));
+    routes.sort_by_key(|it| (!it.is_fault(), !it.is_undecided(), !it.is_life_support));
     let mut bytes = 0;
     routes.retain(|route| {
         let paths = route.failing_paths.iter();

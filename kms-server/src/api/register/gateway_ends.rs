@@ -27,10 +27,14 @@ pub(crate) async fn exchange(
         archive_id,
         segments: segments.collect::<Option<_>>().ok_or_else(invalid_id)?,
         continued_copies: copies.collect::<Result<_, _>>()?,
+        number: report.number,
     };
 
     let is_stored = command.continued_copies.is_empty()
-        && replica.read(|index| index.archive_end(&archive_id) == command.segments);
+        && replica.read(|index| {
+            let stored = index.archive_end(&archive_id);
+            stored.segments == command.segments && stored.number >= command.number
+        });
     if !is_stored && !command.segments.is_empty() {
         send(call, Command::ReportArchiveEnd(Box::new(command))).await?;
     }
@@ -49,14 +53,20 @@ pub(crate) fn of(call: &RequestContext, ledger_id: &[u8]) -> Result<StoredEnds, 
 }
 
 fn ends(index: &Index, archive_id: &[u8; 16], copy_ids: &[[u8; 16]]) -> StoredEnds {
-    let end = |id: &[u8; 16]| index.archive_end(id).iter().map(Into::into).collect();
+    let end = |id: &[u8; 16]| {
+        let segments = index.archive_end(id).segments.iter();
+        segments.map(Into::into).collect()
+    };
     let copy = |id: &[u8; 16]| CopyEnd {
         archive_id: id.to_vec().into(),
         segments: end(id),
     };
 
+    let own = index.archive_end(archive_id);
     StoredEnds {
         own: end(archive_id),
+        number: own.number,
+        reported_ms: own.reported_ms,
         copies: copy_ids.iter().map(copy).collect(),
     }
 }

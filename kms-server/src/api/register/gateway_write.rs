@@ -45,7 +45,7 @@ pub(crate) async fn on_leader(call: &RequestContext, command: Command) -> Result
         Ok((authorized, command.clone()))
     };
 
-    // A census arrives every minute, and an end with each segment. Only refusals are recorded.
+    // A census arrives every minute, and an end more often. Only refusals are recorded.
     let is_routine = matches!(command, Command::ReportAdoptedArchive(_))
         || matches!(&command, Command::ReportArchiveEnd(end) if end.continued_copies.is_empty());
     if is_routine {

@@ -205,7 +205,7 @@ fn archive(index: &Index, archive: KnownArchive, evidence: &Evidence) -> Registe
     let mut pending = reports.flat_map(|report| &report.pending_deletions);
     let pending = pending.find(|it| id.is_some_and(|id| it.archive_id == id[..]));
 
-    let end = id.iter().flat_map(|id| index.archive_end(id));
+    let end = id.iter().flat_map(|id| &index.archive_end(id).segments);
     RegisteredArchive {
         newest_segment_ms: end.map(|it| it.created_ms).max().unwrap_or(0),
         name: archive.name,

@@ -1,5 +1,5 @@
-//! The periods in which the clock that dates an archive's objects differed from the cluster's
-//! (docs/reference/formats.md, "Clock offsets"). The clock job writes them.
+//! The periods in which the clock that dates an archive's objects differed from the cluster's, or
+//! may have (docs/reference/formats.md, "Clock offsets"). The clock job writes them.
 
 use std::ops::Range;
 use std::path::Path;
@@ -16,8 +16,8 @@ pub struct ClockOffset {
     pub from_ms: u64,
     /// `None` until the gateway has seen its end.
     pub to_ms: Option<u64>,
-    /// The gateway's time minus the cluster's.
-    pub offset_ms: i64,
+    /// The gateway's time minus the cluster's; `None` if the gateway could not compare them.
+    pub offset_ms: Option<i64>,
 }
 
 impl ClockOffset {
@@ -39,14 +39,16 @@ impl ClockOffset {
     pub fn hides_objects_of(&self, period: &Range<u64>) -> bool {
         let start_ms = period.start.max(self.from_ms);
         let end_ms = period.end.min(self.to_ms.unwrap_or(u64::MAX));
-        let is_selected = period.start <= self.dated(start_ms) && self.dated(end_ms) <= period.end;
+        let is_selected = self.offset_ms.is_some()
+            && period.start <= self.dated(start_ms)
+            && self.dated(end_ms) <= period.end;
         start_ms < end_ms && !is_selected
     }
 
-    /// The time of an object that has passed at `time_ms`.
+    /// The time of an object that has passed at `time_ms`, as far as that is known.
     #[must_use]
     pub fn dated(&self, time_ms: u64) -> u64 {
-        time_ms.saturating_add_signed(self.offset_ms)
+        time_ms.saturating_add_signed(self.offset_ms.unwrap_or(0))
     }
 
     /// Such as `8 days behind`.
@@ -63,10 +65,13 @@ impl ClockOffset {
         Some(Self {
             from_ms: fields.next()?.parse().ok()?,
             to_ms: match fields.next()? {
-                NO_END => None,
+                UNKNOWN => None,
                 to_ms => Some(to_ms.parse().ok()?),
             },
-            offset_ms: fields.next()?.parse().ok()?,
+            offset_ms: match fields.next()? {
+                UNKNOWN => None,
+                offset_ms => Some(offset_ms.parse().ok()?),
+            },
         })
     }
 }
@@ -74,15 +79,18 @@ impl ClockOffset {
 /// Its line in the file.
 impl fmt::Display for ClockOffset {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let to = self.to_ms.map_or(NO_END.to_owned(), |it| it.to_string());
-        writeln!(out, "{} {to} {}", self.from_ms, self.offset_ms)
+        let to = self.to_ms.map_or(UNKNOWN.to_owned(), |it| it.to_string());
+        let offset = self
+            .offset_ms
+            .map_or(UNKNOWN.to_owned(), |it| it.to_string());
+        writeln!(out, "{} {to} {offset}", self.from_ms)
     }
 }
 
 /// The name of their file.
 pub const CLOCK_OFFSETS: &str = "clock-offsets";
 
-const NO_END: &str = "-";
+const UNKNOWN: &str = "-";
 
 #[cfg(test)]
 mod tests {
@@ -101,11 +109,13 @@ mod tests {
             (None, -80, 900..999, true),
             (None, 80, 900..u64::MAX, false),
             (None, -80, 0..u64::MAX, false),
+            (Some(200), 0, 0..900, true),
+            (Some(200), 0, 200..900, false),
         ] {
             let offset = ClockOffset {
                 from_ms: 100,
                 to_ms,
-                offset_ms,
+                offset_ms: (offset_ms != 0).then_some(offset_ms),
             };
             let hides = offset.hides_objects_of(&period);
             assert_eq!(hides, expected, "{offset} {period:?}");

@@ -303,7 +303,11 @@ impl SegmentFolder {
     /// Records the gap of an earlier run without a trace, up to the start of this one. Answers once
     /// that is durable; an error when the archive has stopped.
     pub fn record_untraced_run(&self, from_ms: u64) -> oneshot::Receiver<()> {
-        let to_ms = self.started_ms;
+        self.record_gap(from_ms, self.started_ms)
+    }
+
+    /// Records that messages of all devices may be missing. Answers as [`Self::flush`].
+    pub(crate) fn record_gap(&self, from_ms: u64, to_ms: u64) -> oneshot::Receiver<()> {
         self.queue
             .request(SegmentRequest::RecordGap { from_ms, to_ms });
         self.flush()

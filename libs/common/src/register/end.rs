@@ -20,12 +20,24 @@ pub struct EndReport {
     pub segments: Vec<NewestSegment>,
     /// The former copies whose end this archive has, by their ids in the register.
     pub continued_copies: Vec<[u8; 16]>,
+    /// Grows with each report of further writes.
+    pub number: u64,
+}
+
+/// What the cluster stores of those reports.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ArchiveEnd {
+    pub segments: Vec<NewestSegment>,
+    /// The highest that was reported. A process that has not come so far was put back in time.
+    pub number: u64,
+    /// By the cluster's clock.
+    pub reported_ms: u64,
 }
 
 /// The ends that the cluster has stored, of an archive and of copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoredEnds {
-    pub own: Vec<NewestSegment>,
+    pub own: ArchiveEnd,
     /// By their ids in the register.
     pub copies: BTreeMap<[u8; 16], Vec<NewestSegment>>,
 }

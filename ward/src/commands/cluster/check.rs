@@ -67,6 +67,11 @@ impl CheckArguments {
         })
     }
 
+    /// False only if the check leaves that area out.
+    pub(super) fn needs_delivery(&self) -> bool {
+        self.includes(Area::Delivery)
+    }
+
     fn includes(&self, area: Area) -> bool {
         (self.only.is_empty() || self.only.contains(&area)) && !self.except.contains(&area)
     }

@@ -25,6 +25,7 @@ use crate::error::Failure;
 use crate::local_order_text;
 use crate::node_names::NodeNames;
 use crate::output::{Format, Output, print, print_note};
+use crate::route_delivery;
 use crate::screen;
 use crate::security_warnings;
 use crate::text::Table;
@@ -33,10 +34,13 @@ use crate::time::shown;
 /// Shows leader, health, nodes and gateways.
 pub(crate) async fn run(global: &GlobalOptions, arguments: CheckArguments) -> Result<(), Failure> {
     let client = client(global)?;
-    let (report, review) = client.cluster_report_with_security().await?;
+    let (mut report, review) = client.cluster_report_with_security().await?;
     let has_leader = answering_leader(report.status.leader, report.status.health).is_some();
     let can_read_routes = client.id().role() == Role::Operator && has_leader;
     let names = NodeNames::load(&global.data_dir)?;
+    if can_read_routes && arguments.needs_delivery() {
+        route_delivery::apply_classes(&client, &mut report.health).await;
+    }
 
     let name_of = |id| name(names.number_of(id), id);
     let check = Box::pin(arguments.evaluate(&client, &report.health, &name_of)).await;

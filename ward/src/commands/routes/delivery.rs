@@ -11,7 +11,7 @@ use routes::delivery::{ClusterDelivery, DeliveryQuery, RouteDelivery};
 use sys::terminal::visible_value;
 
 use crate::output::print_note;
-use crate::route_delivery::DeliveryView;
+use crate::route_delivery::{DeliveryView, apply_classes};
 
 /// The cluster's verdicts. An older node has none, so every route is unknown.
 pub(super) struct Verdicts(ClusterDelivery);
@@ -26,10 +26,11 @@ impl Verdicts {
         };
         let report = Box::pin(client.cluster_report_with_delivery(query));
 
-        let Ok(Ok(report)) = tokio::time::timeout(WAIT_MAX, report).await else {
+        let Ok(Ok(mut report)) = tokio::time::timeout(WAIT_MAX, report).await else {
             print_note("whether routes deliver is not known; see `ward cluster status`");
             return Self(ClusterDelivery::default());
         };
+        apply_classes(client, &mut report.health).await;
 
         let mut delivery = report.health.delivery().cloned().unwrap_or_default();
         let is_requested = |route: &RouteDelivery| device.is_none_or(|id| id == route.device);
@@ -75,6 +76,10 @@ impl Verdicts {
             print_note(format!(
                 "warning: {all} do not deliver; `ward --output json cluster status` names them"
             ));
+        }
+
+        if self.0.undecided().next().is_some() {
+            print_note("whether life support is quiet is not known; see `ward cluster status`");
         }
     }
 }

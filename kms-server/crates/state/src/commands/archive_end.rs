@@ -1,6 +1,6 @@
 //! Records where an archive ends, and ends the former copies that it continues (ADR 0114).
 
-use common::register::end::{END_SEGMENTS_MAX, NewestSegment};
+use common::register::end::{ArchiveEnd, END_SEGMENTS_MAX, NewestSegment};
 use serde::{Deserialize, Serialize};
 
 use super::archive_register::remove_census;
@@ -16,6 +16,7 @@ pub struct ReportArchiveEnd {
     pub segments: Vec<NewestSegment>,
     /// Their records are counted in this archive now.
     pub continued_copies: Vec<[u8; 16]>,
+    pub number: u64,
 }
 
 impl ReportArchiveEnd {
@@ -29,7 +30,11 @@ impl ReportArchiveEnd {
             return Err(Refusal::ArchiveForeign);
         }
 
-        let end = Record::ArchiveEnd(self.segments.clone());
+        let end = Record::ArchiveEnd(Box::new(ArchiveEnd {
+            segments: self.segments.clone(),
+            number: self.number.max(index.archive_end(&self.archive_id).number),
+            reported_ms: context.leader_time_ms,
+        }));
         context
             .writes
             .put(RecordId::ArchiveEnd(self.archive_id), end);

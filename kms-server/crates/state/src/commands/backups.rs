@@ -68,6 +68,22 @@ impl ChangeBackups {
     }
 }
 
+/// The state at this log index is about to be written to the target. So a file with a later one is
+/// from a time that the nodes have lost (ADR 0117).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AnnounceBackup(pub u64);
+
+impl AnnounceBackup {
+    #[expect(clippy::unnecessary_wraps, reason = "as every command")]
+    pub(super) fn apply(self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
+        let index = self.0.max(context.index.announced_backup());
+        context
+            .writes
+            .put(RecordId::AnnouncedBackup, Record::AnnouncedBackup(index));
+        Ok(Outcome::Stored)
+    }
+}
+
 fn check_new(context: &ApplyContext<'_>, backup: &BackupRecord) -> Result<(), Refusal> {
     let ring = context.index.key_ring().ok_or(Refusal::NotBegun)?;
     // Its terms were retired meanwhile: a destruction may have been reported as final without it.

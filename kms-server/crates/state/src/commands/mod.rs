@@ -83,7 +83,7 @@ pub use archives::{
 pub use archives::{REPORT_KEYS_MAX, REPORT_RANGES_MAX};
 pub use audit::{AnchorAudit, AuditHead};
 pub use authorities::{AuthorityChange, CancelRotation, ChangeAuthority};
-pub use backups::ChangeBackups;
+pub use backups::{AnnounceBackup, ChangeBackups};
 #[cfg(feature = "rehearse-upgrade")]
 pub use cluster::Rehearsal;
 pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode, SetArchiveFormat};
@@ -389,9 +389,11 @@ commands! {
         |it, index| revision::key(index, &it.destruction.key_id);
     /// Records the newest segments of the archive that a core gateway writes.
     103 report_archive_end: ReportArchiveEnd(Box<ReportArchiveEnd>), 14, waits, none;
+    /// Precedes each file that the leader writes to the target of backups.
+    104 announce_backup: AnnounceBackup(AnnounceBackup), 14, waits, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    104 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    105 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -456,6 +458,7 @@ impl Command {
                 | Self::AnchorArchive(_)
                 | Self::AdvanceRotation(_)
                 | Self::ChangeBackups(_)
+                | Self::AnnounceBackup(_)
                 | Self::RecordKeyUses(_)
         )
     }

@@ -13,7 +13,15 @@ impl Index {
         }
     }
 
-    /// How many of them no complete backup has.
+    /// The highest log index of a backup that a leader has announced; 0 if there is none.
+    pub fn announced_backup(&self) -> u64 {
+        match self.get(&RecordId::AnnouncedBackup) {
+            Some(Record::AnnouncedBackup(index)) => *index,
+            Some(_) | None => 0,
+        }
+    }
+
+    /// How many of the changes no complete backup has.
     pub fn unsaved_changes(&self) -> u64 {
         let complete = self.backups().filter(|backup| backup.is_usable());
         let saved = complete.map(|backup| backup.through.changes).max();

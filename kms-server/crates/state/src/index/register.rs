@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use common::register::ArchiveLocation;
 use common::register::census::{CensusReport, REPORT_AGE_MAX_MS};
-use common::register::end::NewestSegment;
+use common::register::end::ArchiveEnd;
 use common::register::hold::HoldId;
 use common::register::retention::StoredSchedule;
 use envelope::id::{ArchiveId, KeyId};
@@ -183,9 +183,15 @@ impl Index {
     }
 
     /// The newest segments of an archive, as its writer has reported them last.
-    pub fn archive_end(&self, archive_id: &[u8; 16]) -> &[NewestSegment] {
+    pub fn archive_end(&self, archive_id: &[u8; 16]) -> &ArchiveEnd {
+        static UNREPORTED: ArchiveEnd = ArchiveEnd {
+            segments: Vec::new(),
+            number: 0,
+            reported_ms: 0,
+        };
+
         let Some(Record::ArchiveEnd(found)) = self.get(&RecordId::ArchiveEnd(*archive_id)) else {
-            return &[];
+            return &UNREPORTED;
         };
         found
     }

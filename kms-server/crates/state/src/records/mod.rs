@@ -31,7 +31,7 @@ pub(crate) mod runs;
 pub(crate) mod sealed;
 pub(crate) mod secrets;
 
-use common::register::end::NewestSegment;
+use common::register::end::ArchiveEnd;
 use common::register::hold::HoldId;
 use common::register::retention::StoredSchedule;
 use envelope::id::KeyId;
@@ -241,6 +241,8 @@ pub enum RecordId {
     AcceptedLoss(#[serde(with = "super::wire::id16")] KeyId, u32),
     /// The newest segments of an archive.
     ArchiveEnd([u8; 16]),
+    /// The latest state that a leader has set out to write to the target of backups.
+    AnnouncedBackup,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -386,7 +388,9 @@ pub enum Record {
     WrittenArchive(Option<[u8; 16]>),
     Schedule(Box<StoredSchedule>),
     AcceptedLoss(Box<register::AcceptedLoss>),
-    ArchiveEnd(Vec<NewestSegment>),
+    ArchiveEnd(Box<ArchiveEnd>),
+    /// A log index.
+    AnnouncedBackup(u64),
 }
 
 impl RecordId {
@@ -454,6 +458,7 @@ macro_rules! sealed_field {
             | Record::GatewaySettings(_) | Record::UnarchivedSince(_)
             | Record::Hold(_) | Record::Archive(_) | Record::WrittenArchive(_)
             | Record::Schedule(_) | Record::AcceptedLoss(_) | Record::ArchiveEnd(_)
+            | Record::AnnouncedBackup(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)

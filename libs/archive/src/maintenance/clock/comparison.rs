@@ -78,6 +78,12 @@ impl Comparison {
         current.change(current.cluster_lead_ms?).wrong_by_ms
     }
 
+    /// Whether the clock has shown times that the cluster's could not be compared with yet.
+    pub(super) fn has_uncompared(&self) -> bool {
+        let is_uncompared = |it: Interval| it.has_lasted() && it.cluster_lead_ms.is_none();
+        !self.uncompared.is_empty() || self.current.is_some_and(is_uncompared)
+    }
+
     /// Returns the earliest beginning of the next interval, which includes a brief one before it.
     fn end(&mut self, interval: Interval) -> u64 {
         if !interval.has_lasted() {

@@ -6,20 +6,21 @@
 //! ```
 
 mod comparison;
+mod record;
 #[cfg(test)]
 mod tests;
 
 use std::io;
-use std::path::Path;
 use std::time::Duration;
 
-use comparison::{Change, Comparison, Sample, is_same_offset};
+use comparison::{Comparison, Sample};
+use record::Record;
 use tokio::sync::watch;
 
 use crate::maintenance::RunningJob;
 use crate::maintenance::job::Worker;
 use crate::maintenance::kms::ClusterClock;
-use crate::reader::{CLOCK_OFFSETS, ClockOffset};
+use crate::reader::{CLOCK_OFFSETS, ClockOffset, header_of};
 use crate::writer::SegmentFolder;
 
 /// Starts the job.
@@ -31,7 +32,8 @@ pub fn start<K: ClusterClock + 'static>(
         segments: segments.clone(),
         kms: kms(stopped),
         comparison: Comparison::default(),
-        unsaved: Vec::new(),
+        record: Record::default(),
+        known_ms: None,
     })
 }
 
@@ -39,8 +41,9 @@ struct ClockWorker<K> {
     segments: SegmentFolder,
     kms: K,
     comparison: Comparison,
-    /// They wait while the archive is missing or cannot be written.
-    unsaved: Vec<Change>,
+    record: Record,
+    /// A time that has passed: the cluster's at its last answer, or else one of an earlier run.
+    known_ms: Option<u64>,
 }
 
 impl<K: ClusterClock + 'static> Worker for ClockWorker<K> {
@@ -49,13 +52,15 @@ impl<K: ClusterClock + 'static> Worker for ClockWorker<K> {
         // A denial is an audit record of the KMS.
         let is_refused = answer.as_ref().is_err_and(|it| !it.reason().may_pass());
 
+        let cluster_ms = answer.ok().flatten();
+        self.known_ms = cluster_ms.or(self.known_ms);
+
         let changes = self.comparison.add(Sample {
             boot_ms: sys::clock::boottime().as_millis() as u64,
             wall_ms: sys::clock::wall_ms(),
-            cluster_ms: answer.ok().flatten(),
+            cluster_ms,
         });
-        self.unsaved.extend(changes);
-        self.unsaved.truncate(OFFSETS_MAX);
+        self.record.add(changes);
 
         let saved = self.save();
         let fault = self.comparison.wrong_by_ms().map(fault_sentence);
@@ -71,50 +76,32 @@ impl<K: ClusterClock + 'static> Worker for ClockWorker<K> {
 
 impl<K> ClockWorker<K> {
     fn save(&mut self) -> io::Result<()> {
-        if !self.unsaved.is_empty() && self.segments.is_available() {
-            record(self.segments.dir(), &self.unsaved)?;
-            self.unsaved.clear();
+        // At once, while no segment of this run is closed.
+        if self.known_ms.is_none() && self.segments.is_available() {
+            self.known_ms = before_this_run_ms(&self.segments)?;
         }
-        Ok(())
+
+        let has_uncompared = self.comparison.has_uncompared();
+        if self.record.is_saved(has_uncompared) || !self.segments.is_available() {
+            return Ok(());
+        }
+        let uncompared_ms = has_uncompared.then(|| self.known_ms.unwrap_or(0));
+        self.record.save(self.segments.dir(), uncompared_ms)
     }
 }
 
-/// Writes nothing for a clock that stays right.
-fn record(dir: &Path, changes: &[Change]) -> io::Result<()> {
-    let stored = ClockOffset::read_all(dir)?;
-    let mut offsets = stored.clone();
-    for change in changes {
-        apply(&mut offsets, change);
-    }
-    if offsets == stored {
-        return Ok(());
-    }
+/// When the newest closed segment was begun. `None` until the archive's thread has read the folder.
+fn before_this_run_ms(segments: &SegmentFolder) -> io::Result<Option<u64>> {
+    let Some(open) = segments.open_segments() else {
+        return Ok(None);
+    };
 
-    if offsets.len() > OFFSETS_MAX {
-        return Err(io::Error::other("it is full; move it out of the archive"));
+    let mut newest_ms = 0;
+    for first_open in open.iter() {
+        let closed = header_of(segments.dir(), first_open.saturating_sub(1))?;
+        newest_ms = newest_ms.max(closed.map_or(0, |it| it.created_ms));
     }
-    let text = Vec::from_iter(offsets.iter().map(ToString::to_string)).concat();
-    sys::file::write_atomic(&dir.join(CLOCK_OFFSETS), text.as_bytes(), 0o600)
-}
-
-/// The moment of a change is not known exactly, so the periods before and after it overlap.
-fn apply(offsets: &mut Vec<ClockOffset>, change: &Change) {
-    if let Some(open) = offsets.last_mut().filter(|it| it.to_ms.is_none()) {
-        // As after a restart with the same wrong clock.
-        if change
-            .wrong_by_ms
-            .is_some_and(|it| is_same_offset(it, open.offset_ms))
-        {
-            return;
-        }
-        open.to_ms = Some(change.seen_ms);
-    }
-
-    offsets.extend(change.wrong_by_ms.map(|offset_ms| ClockOffset {
-        from_ms: change.earliest_ms,
-        to_ms: None,
-        offset_ms,
-    }));
+    Ok(Some(newest_ms))
 }
 
 fn fault_sentence(offset_ms: i64) -> String {
@@ -128,6 +115,3 @@ fn fault_sentence(offset_ms: i64) -> String {
 const PAUSE: Duration = Duration::from_secs(2);
 
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
-
-/// Such a file has about 4 MB.
-const OFFSETS_MAX: usize = 100_000;

@@ -2,6 +2,8 @@
 
 use common::time::DAY_MS;
 
+use std::path::Path;
+
 use super::*;
 
 const BOOTED_MS: u64 = 100 * DAY_MS;
@@ -11,6 +13,8 @@ const WEEK_MS: i64 = 7 * DAY_MS.cast_signed();
 /// error of the gateway's clock, and whether the KMS answers. Returns the fault at the end.
 fn run(dir: &Path, mut second: u64, steps: &[(u64, i64, bool)]) -> Option<i64> {
     let mut comparison = Comparison::default();
+    let mut record = Record::default();
+    let started_ms = BOOTED_MS + second * 1_000;
     for &(end, error_ms, is_answered) in steps {
         while second < end {
             let now_ms = BOOTED_MS + second * 1_000;
@@ -19,18 +23,21 @@ fn run(dir: &Path, mut second: u64, steps: &[(u64, i64, bool)]) -> Option<i64> {
                 wall_ms: now_ms.saturating_add_signed(error_ms),
                 cluster_ms: is_answered.then_some(now_ms),
             });
-            record(dir, &changes).unwrap();
+            record.add(changes);
+            let uncompared_ms = comparison.has_uncompared().then_some(started_ms);
+            record.save(dir, uncompared_ms).unwrap();
             second += 2;
         }
     }
     comparison.wrong_by_ms()
 }
 
-/// The times are seconds after the boot.
+/// The times are seconds after the boot. An offset that is not known is 0.
 fn recorded(dir: &Path) -> Vec<(u64, Option<u64>, i64)> {
     let second = |time_ms: u64| (time_ms - BOOTED_MS) / 1_000;
     let all = ClockOffset::read_all(dir).unwrap().into_iter();
-    all.map(|it| (second(it.from_ms), it.to_ms.map(second), it.offset_ms))
+    let offset = |line: ClockOffset| line.offset_ms.unwrap_or(0);
+    all.map(|it| (second(it.from_ms), it.to_ms.map(second), offset(it)))
         .collect()
 }
 
@@ -71,4 +78,19 @@ fn offsets_while_the_kms_was_away_are_recorded_at_its_next_answer() {
         recorded(dir.path()),
         [(108, Some(200), WEEK_MS), (198, Some(300), -WEEK_MS)]
     );
+}
+
+#[test]
+fn a_run_that_never_reached_the_kms_leaves_a_period_without_an_offset() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+
+    run(dir, 100, &[(110, 0, false), (120, 0, true)]);
+    assert!(!dir.join(CLOCK_OFFSETS).exists());
+
+    run(dir, 200, &[(210, -WEEK_MS, false)]);
+    assert_eq!(recorded(dir), [(200, None, 0)]);
+
+    run(dir, 300, &[(310, 0, false), (320, 0, true)]);
+    assert_eq!(recorded(dir), [(200, Some(300), 0)]);
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 
 use common::register::end::{END_SEGMENTS_MAX, NewestSegment, StoredEnds};
+use envelope::segment::segment_name;
 
 use crate::reader::{header_of, lacking_segments};
 use crate::writer::OpenSegments;
@@ -19,6 +20,12 @@ pub(super) fn read(dir: &Path, open: &OpenSegments) -> io::Result<Vec<NewestSegm
         }
     }
     Ok(segments)
+}
+
+/// The size of these segments. One that has just been moved or deleted counts as empty.
+pub(super) fn bytes(dir: &Path, end: &[NewestSegment]) -> u64 {
+    let paths = end.iter().map(|it| dir.join(segment_name(it.sequence)));
+    paths.filter_map(|it| Some(it.metadata().ok()?.len())).sum()
 }
 
 /// Whether the archive in `dir` has this end. An end that was never reported proves nothing.

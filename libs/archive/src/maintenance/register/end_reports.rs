@@ -1,14 +1,20 @@
-//! Tells the cluster the newest segments of the written archive. Before its first report it records
-//! a gap if the folder lacks those of an earlier run, as after its host was reverted to a snapshot.
+//! Tells the cluster how far the written archive has come, and records a gap if the cluster knows of
+//! more, as after this host was reverted to a snapshot.
+//!
+//! A process that starts from the snapshot's disk lacks the newest segments. One that continues from
+//! the snapshot's memory may write to the same segments, and lacks only the count of its reports.
+
+#[cfg(test)]
+mod tests;
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use common::error::Error;
 use common::generation::Generation;
 use common::reason::Reason;
-use common::register::end::{EndReport, NewestSegment};
+use common::register::end::{ArchiveEnd, EndReport, NewestSegment, StoredEnds};
 use common::register::{ArchiveRole, Registration};
 use envelope::id::ArchiveId;
 use envelope::segment::GapCause;
@@ -30,11 +36,34 @@ pub(super) struct EndReporter<K> {
 }
 
 /// What the cluster has from this process.
+#[derive(Clone)]
 struct Reported {
     archive_id: [u8; 16],
     /// A restored cluster may lack it.
     generation: Generation,
     segments: Vec<NewestSegment>,
+    bytes: u64,
+    /// The highest that the cluster may have.
+    number: u64,
+    /// When the cluster last had no higher one.
+    checked: Moment,
+    next_write: Instant,
+    next_gap: Instant,
+}
+
+#[derive(Clone, Copy)]
+struct Moment {
+    monotonic: Instant,
+    wall_ms: u64,
+}
+
+impl Moment {
+    fn now() -> Self {
+        Self {
+            monotonic: sys::clock::monotonic(),
+            wall_ms: sys::clock::wall_ms(),
+        }
+    }
 }
 
 impl<K: Register + 'static> Worker for EndReporter<K> {
@@ -68,46 +97,137 @@ impl<K: Register> EndReporter<K> {
     fn step(&mut self, registration: &Registration) -> Result<(), Error> {
         let archive_id = registration.location.archive_id;
         let generation = self.kms.generation();
-        let is_current =
-            |it: &&Reported| it.archive_id == archive_id && it.generation == generation;
-        let reported = self.reported.as_ref().filter(is_current);
+        self.reported
+            .take_if(|it| it.archive_id != archive_id || it.generation != generation);
 
-        // Only once: two hosts with one identity would otherwise record gaps without end.
-        let continued_copies = match reported {
-            Some(_) => Vec::new(),
-            None => self.compare(registration)?,
-        };
-
-        let open = self.segments.open_segments().unwrap_or_default();
-        let segments = end::read(self.segments.dir(), &open).map_err(unreadable)?;
-        if reported.is_some_and(|it| it.segments == segments) {
+        let Some(mut reported) = self.reported.take() else {
+            self.reported = Some(self.report_first(registration, generation)?);
             return Ok(());
-        }
+        };
+        let result = self.report_next(registration, &mut reported);
+        self.reported = Some(reported);
+        result
+    }
 
+    fn report_first(
+        &self,
+        registration: &Registration,
+        generation: Generation,
+    ) -> Result<Reported, Error> {
+        let checked = Moment::now();
+        let stored = self.exchange(registration, &EndReport::default())?;
+        let continued_copies = self.compare(registration, &stored)?;
+
+        let (segments, bytes) = self.read_end()?;
         let report = EndReport {
             segments,
             continued_copies,
+            number: stored.own.number.saturating_add(1),
         };
-        self.kms.exchange_end(registration, &report)?;
-        self.reported = Some(Reported {
-            archive_id,
+        let stored = self.exchange(registration, &report)?;
+
+        Ok(Reported {
+            archive_id: registration.location.archive_id,
             generation,
             segments: report.segments,
-        });
+            bytes,
+            number: stored.own.number,
+            checked,
+            next_write: checked.monotonic,
+            next_gap: checked.monotonic,
+        })
+    }
+
+    /// Reports a new segment at once, and further writes after a pause.
+    fn report_next(
+        &self,
+        registration: &Registration,
+        reported: &mut Reported,
+    ) -> Result<(), Error> {
+        let now = Moment::now();
+        let (segments, bytes) = self.read_end()?;
+        let has_grown = bytes != reported.bytes && now.monotonic >= reported.next_write;
+        let has_news = has_grown || segments != reported.segments;
+        if !has_news && now.monotonic < reported.checked.monotonic + CHECK_INTERVAL {
+            return Ok(());
+        }
+
+        let stored = self.exchange(registration, &EndReport::default())?.own;
+        if stored.number > reported.number {
+            // Two hosts with one identity would otherwise record gaps without end.
+            if now.monotonic < reported.next_gap {
+                return Err(Error::new(Reason::Conflict, "another host reports them"));
+            }
+            self.record_lost_time(reported.checked.wall_ms, &stored)?;
+            reported.number = stored.number;
+            reported.next_gap = now.monotonic + GAP_INTERVAL;
+            // The cluster has those of the lost time.
+            reported.segments.clear();
+        }
+        reported.checked = now;
+
+        if has_news {
+            // Also if the call fails, since it may have taken effect.
+            reported.number = reported.number.max(stored.number.saturating_add(1));
+            let report = EndReport {
+                segments,
+                continued_copies: Vec::new(),
+                number: reported.number,
+            };
+            self.exchange(registration, &report)?;
+
+            reported.segments = report.segments;
+            reported.bytes = bytes;
+            reported.next_write = now.monotonic + WRITE_INTERVAL;
+        }
+        Ok(())
+    }
+
+    fn exchange(
+        &self,
+        registration: &Registration,
+        report: &EndReport,
+    ) -> Result<StoredEnds, Error> {
+        let stored = self.kms.exchange_end(registration, report)?;
+        stored.ok_or_else(|| Error::new(Reason::Conflict, "there is no register"))
+    }
+
+    /// The newest segments, and their size.
+    fn read_end(&self) -> Result<(Vec<NewestSegment>, u64), Error> {
+        let dir = self.segments.dir();
+        let open = self.segments.open_segments().unwrap_or_default();
+        let segments = end::read(dir, &open).map_err(unreadable)?;
+        let bytes = end::bytes(dir, &segments);
+        Ok((segments, bytes))
+    }
+
+    /// Records the time since the snapshot to which this process was reverted.
+    fn record_lost_time(&self, from_ms: u64, stored: &ArchiveEnd) -> Result<(), Error> {
+        // This host's clock may have been reverted too.
+        let last_write_ms = stored.reported_ms + WRITE_INTERVAL.as_millis() as u64;
+        let to_ms = last_write_ms.max(sys::clock::wall_ms()).max(from_ms);
+        self.wait_for(self.segments.record_gap(from_ms, to_ms))?;
+
+        tracing::warn!(
+            "the cluster knows of writes that this process has not made, as after its host was \
+             reverted to a snapshot: a gap is recorded; see `ward archive gaps`"
+        );
         Ok(())
     }
 
     /// Records a gap for what the folder lacks. Returns the former copies that it continues.
-    fn compare(&self, registration: &Registration) -> Result<Vec<[u8; 16]>, Error> {
+    fn compare(
+        &self,
+        registration: &Registration,
+        stored: &StoredEnds,
+    ) -> Result<Vec<[u8; 16]>, Error> {
         let dir = self.segments.dir();
-        let stored = self.kms.exchange_end(registration, &EndReport::default())?;
-        let stored = stored.ok_or_else(|| Error::new(Reason::Conflict, "there is no register"))?;
 
         // An older copy is registered apart, and also lacks the end of its original.
-        let mut needed = stored.own.clone();
+        let mut needed = stored.own.segments.clone();
         if registration.role == ArchiveRole::OlderCopy {
             let original = ArchiveId::from_bytes(registration.location.archive_id);
-            needed.extend(self.kms.ends_of(original)?.own);
+            needed.extend(self.kms.ends_of(original)?.own.segments);
         }
 
         // A gap that the start has recorded is readable after this.
@@ -127,7 +247,7 @@ impl<K: Register> EndReporter<K> {
                  recorded; see `ward archive gaps`"
             );
         }
-        end::copies_in(dir, &stored).map_err(unreadable)
+        end::copies_in(dir, stored).map_err(unreadable)
     }
 
     /// Waits for the archive's thread, which a full disk may hold up until the gateway stops.
@@ -165,6 +285,14 @@ fn last_write_before(dir: &Path, created_ms: u64, stops: &dyn Fn() -> bool) -> i
 
 /// A revert goes unnoticed if it takes back only segments that are younger than this.
 const PAUSE: Duration = Duration::from_millis(500);
+
+/// Each report is an entry of the cluster's log.
+const WRITE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// An archive that gets no messages may have been reverted too.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+const GAP_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Each refusal leaves an audit record.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(30);

@@ -195,7 +195,7 @@ impl<K: Register> RegisterWorker<K> {
         let dir = self.segments.dir();
         let stored = self.kms.ends_of(ledger_id)?;
         let original_id = *ledger_id.as_bytes();
-        if end::has(dir, &stored.own).map_err(unreadable)? {
+        if end::has(dir, &stored.own.segments).map_err(unreadable)? {
             return Ok(original_id);
         }
 
