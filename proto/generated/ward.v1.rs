@@ -4640,8 +4640,7 @@ pub struct ServiceCheckResult {
     #[prost(string, tag = "4")]
     pub detail: ::prost::alloc::string::String,
 }
-/// Which verdicts are requested. Those with a problem or an unusual pause, and those of life
-/// support, always are.
+/// Which verdicts are requested. Those with a problem, and those of life support, always are.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct DeliveryQuery {
@@ -4654,6 +4653,9 @@ pub struct DeliveryQuery {
     /// Between nodes: requests only the reports of these gateways, if there are any.
     #[prost(string, repeated, tag = "3")]
     pub gateway_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Between nodes: also requests those with an unusual pause.
+    #[prost(bool, tag = "4")]
+    pub with_pauses: bool,
 }
 /// A gateway that could not take over from another.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

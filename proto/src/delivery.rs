@@ -168,6 +168,7 @@ impl From<DeliveryQuery> for v1::DeliveryQuery {
             all_routes: query.all_routes,
             device_ids: query.devices,
             gateway_ids: query.gateways,
+            with_pauses: query.with_pauses,
         }
     }
 }
@@ -179,6 +180,7 @@ impl From<v1::DeliveryQuery> for DeliveryQuery {
             all_routes: query.all_routes,
             devices: query.device_ids,
             gateways: query.gateway_ids,
+            with_pauses: query.with_pauses,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Counts the routes of life support that do not deliver, where only a class makes their devices
 //! life support. Nodes know no classes, so their metric misses these (ADR 0111).
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use inventory::Snapshot;
@@ -10,18 +10,20 @@ use metrics::gauge;
 
 use super::locked;
 
-/// The ids of the devices, as of the last evaluation.
+/// For each device whose class is known, as of the last evaluation.
 #[derive(Default)]
-pub(super) struct LifeSupportByClass(Mutex<Option<BTreeSet<String>>>);
+pub(super) struct LifeSupportByClass(Mutex<Option<BTreeMap<String, bool>>>);
 
 impl LifeSupportByClass {
     pub(super) fn replace(&self, inventory: &Snapshot) {
-        let rows = inventory.rows.iter();
-        let rows = rows.filter(|row| row.is_life_support_by_class());
-        *locked(&self.0) = Some(rows.map(|row| row.id.clone()).collect());
+        let ids = inventory.rows.iter().map(|row| &row.id);
+        let known =
+            ids.filter_map(|id| Some((id.clone(), inventory.is_life_support_by_class(id)?)));
+        *locked(&self.0) = Some(known.collect());
     }
 
-    /// The number is NaN without the cluster's `health`, and before the first evaluation.
+    /// The number is NaN without the cluster's `health`, before the first evaluation, and instead of
+    /// 0 while a device pauses whose class is not known.
     pub(super) fn set_gauge(&self, health: Option<&mut Health>) {
         let count = health.and_then(|health| self.count_faults(health));
         gauge!("ward_collector_routes_not_delivering", "criticality" => "life-support")
@@ -31,9 +33,13 @@ impl LifeSupportByClass {
     fn count_faults(&self, health: &mut Health) -> Option<usize> {
         let devices = locked(&self.0);
         let devices = devices.as_ref()?;
-        health.apply_classes(|device| Some(devices.contains(device)));
+        health.apply_classes(|device| devices.get(device).copied());
 
-        let faults = health.delivery()?.faults();
-        Some(faults.filter(|it| devices.contains(&it.device)).count())
+        let delivery = health.delivery()?;
+        let faults = delivery.faults();
+        let count = faults
+            .filter(|it| devices.get(&it.device) == Some(&true))
+            .count();
+        (count > 0 || delivery.undecided().next().is_none()).then_some(count)
     }
 }

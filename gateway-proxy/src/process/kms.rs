@@ -163,6 +163,12 @@ impl ClusterClock for BlockingKms {
             })
         })
     }
+
+    /// The cluster reissues the certificate every few hours.
+    fn passed_ms(&self) -> u64 {
+        self.0
+            .call(|kms| kms.client.identity().facts().not_before_ms)
+    }
 }
 
 fn stops() -> Error {

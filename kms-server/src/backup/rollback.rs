@@ -54,6 +54,16 @@ impl History {
         }
     }
 
+    /// Whether a file that has failed with `error` may be this cluster's, and readable later.
+    fn must_wait_for(&self, name: &str, error: &io::Error) -> bool {
+        match error.kind() {
+            io::ErrorKind::NotFound | io::ErrorKind::IsADirectory => false,
+            // Another cluster's files may belong to another user.
+            io::ErrorKind::PermissionDenied => self.continues_listed(name),
+            _ => true,
+        }
+    }
+
     /// Whether `name` is an increment of a listed backup, and so a file of this cluster.
     fn continues_listed(&self, name: &str) -> bool {
         let mut ids = self.listed.iter().map(|it| hex::encode(it.backup_id));
@@ -99,7 +109,9 @@ impl Progress {
     /// Whether the file has changes that this state lacks. The count shows that only until the
     /// cluster has made as many other changes, and an announcement for good.
     pub(crate) fn is_ahead_of(self, index: &Index) -> bool {
-        let saved = index.backups().map(|it| it.through.changes).max();
+        // A backup that was saved by hand after the rollback says nothing of the target's files.
+        let scheduled = index.backups().filter(|it| it.name.is_some());
+        let saved = scheduled.map(|it| it.through.changes).max();
         let is_unannounced = self.announced > Some(index.announced_backup());
 
         self.changes > index.changes() || (is_unannounced && Some(self.changes) > saved)
@@ -160,11 +172,12 @@ impl RollbackSearch {
             if !self.progress.contains_key(name) {
                 match read_progress(target, name, history) {
                     Ok(progress) => self.progress.insert(name.clone(), progress),
-                    Err(BackupError::Io(error))
-                        if error.kind() != io::ErrorKind::NotFound
-                            && history.continues_listed(name) =>
-                    {
-                        return Err(io::Error::new(error.kind(), format!("{name}: {error}")));
+                    Err(BackupError::Io(error)) if history.must_wait_for(name, &error) => {
+                        let sentence = format!(
+                            "{name} may have changes that this cluster lacks ({error}); make it \
+                             readable, or move it out of the target"
+                        );
+                        return Err(io::Error::new(error.kind(), sentence));
                     }
                     // It is damaged, or may be another cluster's. It is tried again next time.
                     Err(_) => continue,

@@ -12,19 +12,18 @@ use routes::delivery::{
 use super::Received;
 
 /// A problem at one member can be judged only with the other's verdict, which `query` may have left
-/// out because it is good. So can an unusual pause, which matters only `with_pauses`. Returns the
-/// query that includes those verdicts, if there are any.
+/// out because it is good. So can an unusual pause. Returns the query that includes those verdicts,
+/// if there are any.
 pub(crate) fn query_for_pairs(
     query: &DeliveryQuery,
     received: &[Received],
-    with_pauses: bool,
 ) -> Option<DeliveryQuery> {
     let mut devices = BTreeSet::new();
     for Received { report, .. } in received {
         let needs_others = |route: &&RouteDelivery| {
             let is_in_pair = route.is_passive || !report.own_addresses.is_empty();
             let has_pause = !route.is_life_support && route.unusual_pause().is_some();
-            (is_in_pair && route.has_problem()) || (with_pauses && has_pause)
+            (is_in_pair && route.has_problem()) || (query.with_pauses && has_pause)
         };
         let routes = report.routes.iter().filter(needs_others);
         devices.extend(routes.map(|route| &route.device));

@@ -105,16 +105,19 @@ fn the_pause_of_another_device_is_no_fault_and_needs_the_reports_of_all_its_gate
     };
     assert_eq!(summary([report(paused.clone())]).faults().count(), 0);
 
-    let query = DeliveryQuery::default();
-    assert!(query.includes(&paused));
+    let query = DeliveryQuery {
+        with_pauses: true,
+        ..DeliveryQuery::default()
+    };
+    assert!(query.includes(&paused) && !DeliveryQuery::default().includes(&paused));
     let received = [Received {
         gateway: "edge-1".to_owned(),
         age: Duration::ZERO,
         report: report(paused),
     }];
-    let wider = query_for_pairs(&query, &received, true);
+    let wider = query_for_pairs(&query, &received);
     assert_eq!(wider.unwrap().devices, ["vent-1"]);
-    assert_eq!(query_for_pairs(&query, &received, false), None);
+    assert_eq!(query_for_pairs(&DeliveryQuery::default(), &received), None);
 }
 
 #[test]

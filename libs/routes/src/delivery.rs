@@ -131,6 +131,8 @@ pub struct DeliveryQuery {
     pub devices: Vec<String>,
     /// If there are any, only their reports are requested.
     pub gateways: Vec<String>,
+    /// Also those with an unusual pause. A node sets it while a class of life support exists.
+    pub with_pauses: bool,
 }
 
 /// A gateway that could not take over from another.
@@ -176,7 +178,7 @@ impl RouteDelivery {
     /// quiet, so each of those is.
     #[must_use]
     pub fn is_notable(&self) -> bool {
-        self.has_problem() || self.is_life_support || self.unusual_pause().is_some()
+        self.has_problem() || self.is_life_support
     }
 
     /// For how long the device has sent nothing, if life support would be quiet after that time.
@@ -273,7 +275,10 @@ pub fn quiet_time(usual_pause: Duration) -> Duration {
 impl DeliveryQuery {
     #[must_use]
     pub fn includes(&self, route: &RouteDelivery) -> bool {
-        self.all_routes || route.is_notable() || self.devices.contains(&route.device)
+        self.all_routes
+            || route.is_notable()
+            || (self.with_pauses && route.unusual_pause().is_some())
+            || self.devices.contains(&route.device)
     }
 }
 

@@ -145,6 +145,8 @@ fn a_rollback_is_found_after_more_changes_than_were_lost() {
     for name in ["a", "b"] {
         start(&mut site.real, 1);
         site.real.json(&["key", "add", name]);
+        let by_hand = site.real.text(&format!("{name}.backup"));
+        site.real.json(&["backup", "save", &by_hand]);
         site.real.stop(1);
     }
 

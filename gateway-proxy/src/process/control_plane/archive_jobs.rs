@@ -59,8 +59,10 @@ impl JobContext {
 
         // An adopted archive gets no new objects.
         if settings.adoption.is_none() {
-            jobs.push(clock::start(&segments, kms)?);
+            jobs.push(clock::start(&segments, settings.state_dir.clone(), kms)?);
             jobs.push(register::start_end_reports(&segments, kms)?);
+        } else {
+            jobs.push(clock::start_for_adopted(&segments, kms)?);
         }
 
         if let Some(settings) = settings.upload.clone() {

@@ -209,7 +209,10 @@ impl Monitor {
         let is_in_pair = self.is_in_pair();
         let mut routes: Vec<_> = routes.filter(|it| is_in_pair || has_content(it)).collect();
 
-        routes.sort_by_key(|it| (!it.is_life_support, !it.has_problem(), !it.is_notable()));
+        routes.sort_by_key(|it| {
+            let has_pause = it.unusual_pause().is_some();
+            (!it.is_life_support, !it.has_problem(), !has_pause)
+        });
         let mut bytes = 0;
         routes.retain(|route| {
             bytes += size_of_message(route);

@@ -18,6 +18,14 @@ use crate::delivery::{Received, query_for_pairs, summarize};
 use crate::paths::unlisted_cores;
 use crate::state::{Index, Role};
 
+/// Adds the routes that a class may make those of quiet life support.
+pub(super) fn completed(node: &NodeContext, query: &DeliveryQuery) -> DeliveryQuery {
+    DeliveryQuery {
+        with_pauses: criticality::may_have_life_support_class(node),
+        ..query.clone()
+    }
+}
+
 /// `received` has the reports that any node has, with the routes that `query` includes.
 pub(super) async fn of(
     node: &NodeContext,
@@ -25,8 +33,7 @@ pub(super) async fn of(
     query: &DeliveryQuery,
     mut received: Vec<Received>,
 ) -> v1::ClusterDelivery {
-    let has_critical_class = criticality::may_have_life_support_class(node);
-    if let Some(wider) = query_for_pairs(query, &received, has_critical_class) {
+    if let Some(wider) = query_for_pairs(query, &received) {
         received = delivery_reports::at_all_nodes(node, &wider).await;
     }
 
@@ -43,7 +50,7 @@ pub(super) async fn of(
 
     let now_ms = node.replica.agreed_ms();
     for route in &mut delivery.routes {
-        route.may_be_life_support = has_critical_class && depends_on_class(node, route);
+        route.may_be_life_support = query.with_pauses && depends_on_class(node, route);
         if !route.is_life_support && !route.may_be_life_support {
             // Without every member's report they may be wrong, and no status needs them.
             route.quiet_for = None;

@@ -177,6 +177,9 @@ pub(crate) async fn gather(
     node: &NodeContext,
     delivery_query: Option<&DeliveryQuery>,
 ) -> GetClusterStatusResponse {
+    let delivery_query = delivery_query.map(|query| delivery::completed(node, query));
+    let delivery_query = delivery_query.as_ref();
+
     let known = node.replica.status();
     let queries = known.members.iter();
     let mut reports = join_all(queries.map(|member| query(node, member, delivery_query))).await;

@@ -69,12 +69,12 @@ async fn partners_of(node: &NodeContext, own: &Received) -> Vec<Partner> {
     // The report lists life support and other problems first.
     let failing = own.report.routes.iter().filter(|it| it.has_failure());
     let query = DeliveryQuery {
-        all_routes: false,
         devices: failing
             .map(|it| it.device.clone())
             .take(QUERY_DEVICES_MAX)
             .collect(),
         gateways,
+        ..DeliveryQuery::default()
     };
 
     let mut received = delivery_reports::at_all_nodes(node, &query).await;

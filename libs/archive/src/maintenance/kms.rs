@@ -83,4 +83,7 @@ pub trait ClusterClock: Send {
     /// # Errors
     /// As the calls of [`Kms`].
     fn now_ms(&self) -> Result<Option<u64>, Error>;
+
+    /// A recent time that has passed by this clock, without a call.
+    fn passed_ms(&self) -> u64;
 }

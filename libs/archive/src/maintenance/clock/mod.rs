@@ -11,6 +11,7 @@ mod record;
 mod tests;
 
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use comparison::{Comparison, Sample};
@@ -20,20 +21,32 @@ use tokio::sync::watch;
 use crate::maintenance::RunningJob;
 use crate::maintenance::job::Worker;
 use crate::maintenance::kms::ClusterClock;
-use crate::reader::{CLOCK_OFFSETS, ClockOffset, header_of};
+use crate::reader::{CLOCK_OFFSETS, ClockOffset};
 use crate::writer::SegmentFolder;
 
-/// Starts the job.
+/// Starts the job. `state_dir` has the record while the archive is missing.
 pub fn start<K: ClusterClock + 'static>(
     segments: &SegmentFolder,
+    state_dir: Option<PathBuf>,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
 ) -> io::Result<RunningJob> {
     RunningJob::start("clock", Some(segments), |stopped| ClockWorker {
         segments: segments.clone(),
         kms: kms(stopped),
         comparison: Comparison::default(),
-        record: Record::default(),
+        record: Record::new(state_dir),
         known_ms: None,
+    })
+}
+
+/// Starts the job that ends the periods of an adopted archive, which gets no further objects.
+pub fn start_for_adopted<K: ClusterClock + 'static>(
+    segments: &SegmentFolder,
+    kms: impl FnOnce(watch::Receiver<bool>) -> K,
+) -> io::Result<RunningJob> {
+    RunningJob::start("clock", Some(segments), |stopped| AdoptedWorker {
+        segments: segments.clone(),
+        kms: kms(stopped),
     })
 }
 
@@ -53,21 +66,24 @@ impl<K: ClusterClock + 'static> Worker for ClockWorker<K> {
         let is_refused = answer.as_ref().is_err_and(|it| !it.reason().may_pass());
 
         let cluster_ms = answer.ok().flatten();
-        self.known_ms = cluster_ms.or(self.known_ms);
+        let known_ms = cluster_ms.or(self.known_ms);
+        let known_ms = known_ms.unwrap_or_else(|| self.kms.passed_ms());
+        self.known_ms = Some(known_ms);
 
         let changes = self.comparison.add(Sample {
             boot_ms: sys::clock::boottime().as_millis() as u64,
             wall_ms: sys::clock::wall_ms(),
             cluster_ms,
         });
-        self.record.add(changes);
+        let uncompared_ms = self.comparison.has_uncompared().then_some(known_ms);
+        self.record.add(changes, uncompared_ms);
 
         let saved = self.save();
         let fault = self.comparison.wrong_by_ms().map(fault_sentence);
         self.segments.set_clock_fault(fault);
 
         if let Err(error) = saved {
-            tracing::warn!(%error, "the archive's file {CLOCK_OFFSETS} is not up to date");
+            tracing::warn!(%error, "{CLOCK_OFFSETS} is not written in the archive or state_dir");
             return RETRY_PAUSE;
         }
         if is_refused { RETRY_PAUSE } else { PAUSE }
@@ -76,32 +92,36 @@ impl<K: ClusterClock + 'static> Worker for ClockWorker<K> {
 
 impl<K> ClockWorker<K> {
     fn save(&mut self) -> io::Result<()> {
-        // At once, while no segment of this run is closed.
-        if self.known_ms.is_none() && self.segments.is_available() {
-            self.known_ms = before_this_run_ms(&self.segments)?;
-        }
-
-        let has_uncompared = self.comparison.has_uncompared();
-        if self.record.is_saved(has_uncompared) || !self.segments.is_available() {
+        if self.record.is_saved() {
             return Ok(());
         }
-        let uncompared_ms = has_uncompared.then(|| self.known_ms.unwrap_or(0));
-        self.record.save(self.segments.dir(), uncompared_ms)
+        let archive = self.segments.is_available().then(|| self.segments.dir());
+        self.record.save(archive)
     }
 }
 
-/// When the newest closed segment was begun. `None` until the archive's thread has read the folder.
-fn before_this_run_ms(segments: &SegmentFolder) -> io::Result<Option<u64>> {
-    let Some(open) = segments.open_segments() else {
-        return Ok(None);
-    };
+struct AdoptedWorker<K> {
+    segments: SegmentFolder,
+    kms: K,
+}
 
-    let mut newest_ms = 0;
-    for first_open in open.iter() {
-        let closed = header_of(segments.dir(), first_open.saturating_sub(1))?;
-        newest_ms = newest_ms.max(closed.map_or(0, |it| it.created_ms));
+impl<K: ClusterClock + 'static> Worker for AdoptedWorker<K> {
+    fn run_once(&mut self) -> Duration {
+        if !self.segments.is_available() {
+            return PAUSE;
+        }
+        let Ok(Some(now_ms)) = self.kms.now_ms() else {
+            return RETRY_PAUSE;
+        };
+
+        match record::end_periods(self.segments.dir(), now_ms) {
+            Ok(()) => ADOPTED_PAUSE,
+            Err(error) => {
+                tracing::warn!(%error, "an adopted archive's {CLOCK_OFFSETS} is not up to date");
+                RETRY_PAUSE
+            }
+        }
     }
-    Ok(Some(newest_ms))
 }
 
 fn fault_sentence(offset_ms: i64) -> String {
@@ -115,3 +135,5 @@ fn fault_sentence(offset_ms: i64) -> String {
 const PAUSE: Duration = Duration::from_secs(2);
 
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
+
+const ADOPTED_PAUSE: Duration = Duration::from_secs(3_600);

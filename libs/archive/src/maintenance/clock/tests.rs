@@ -1,8 +1,8 @@
 //! What is recorded of clocks that are wrong, corrected, or compared late.
 
-use common::time::DAY_MS;
-
 use std::path::Path;
+
+use common::time::DAY_MS;
 
 use super::*;
 
@@ -11,9 +11,17 @@ const WEEK_MS: i64 = 7 * DAY_MS.cast_signed();
 
 /// Runs a gateway from a second after its boot. Each step has the second at which it ends, the
 /// error of the gateway's clock, and whether the KMS answers. Returns the fault at the end.
-fn run(dir: &Path, mut second: u64, steps: &[(u64, i64, bool)]) -> Option<i64> {
+fn run(dir: &Path, second: u64, steps: &[(u64, i64, bool)]) -> Option<i64> {
+    run_with(Record::new(None), Some(dir), second, steps)
+}
+
+fn run_with(
+    mut record: Record,
+    archive: Option<&Path>,
+    mut second: u64,
+    steps: &[(u64, i64, bool)],
+) -> Option<i64> {
     let mut comparison = Comparison::default();
-    let mut record = Record::default();
     let started_ms = BOOTED_MS + second * 1_000;
     for &(end, error_ms, is_answered) in steps {
         while second < end {
@@ -23,9 +31,11 @@ fn run(dir: &Path, mut second: u64, steps: &[(u64, i64, bool)]) -> Option<i64> {
                 wall_ms: now_ms.saturating_add_signed(error_ms),
                 cluster_ms: is_answered.then_some(now_ms),
             });
-            record.add(changes);
             let uncompared_ms = comparison.has_uncompared().then_some(started_ms);
-            record.save(dir, uncompared_ms).unwrap();
+            record.add(changes, uncompared_ms);
+            if !record.is_saved() {
+                record.save(archive).unwrap();
+            }
             second += 2;
         }
     }
@@ -93,4 +103,27 @@ fn a_run_that_never_reached_the_kms_leaves_a_period_without_an_offset() {
 
     run(dir, 300, &[(310, 0, false), (320, 0, true)]);
     assert_eq!(recorded(dir), [(200, Some(300), 0)]);
+}
+
+#[test]
+fn runs_without_the_archive_leave_their_periods_to_the_next() {
+    let (dir, state) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let record = || Record::new(Some(state.path().to_owned()));
+
+    run_with(record(), None, 100, &[(110, -WEEK_MS, false)]);
+    run_with(record(), None, 200, &[(210, WEEK_MS, true)]);
+    run_with(record(), Some(dir.path()), 300, &[(310, 0, true)]);
+
+    let expected = [(100, Some(200), 0), (140, Some(300), WEEK_MS)];
+    assert_eq!(recorded(dir.path()), expected);
+    assert!(!state.path().join(CLOCK_OFFSETS).exists());
+}
+
+#[test]
+fn an_adoption_ends_the_periods_of_the_lost_core() {
+    let dir = tempfile::tempdir().unwrap();
+    run(dir.path(), 100, &[(110, 0, false)]);
+
+    record::end_periods(dir.path(), BOOTED_MS + 500_000).unwrap();
+    assert_eq!(recorded(dir.path()), [(100, Some(500), 0)]);
 }

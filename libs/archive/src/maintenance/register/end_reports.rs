@@ -8,6 +8,7 @@
 mod tests;
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use super::end;
 use super::forecast::each_summary;
+use super::last_report::LastReport;
 use super::work::unreadable;
 use crate::maintenance::job::Worker;
 use crate::maintenance::kms::Register;
@@ -117,14 +119,17 @@ impl<K: Register> EndReporter<K> {
         let checked = Moment::now();
         let stored = self.exchange(registration, &EndReport::default())?;
         let continued_copies = self.compare(registration, &stored)?;
+        self.compare_last_report(&stored.own)?;
 
+        // A run that writes nothing does not outdate a copy of the folder.
         let (segments, bytes) = self.read_end()?;
+        let is_new = segments != stored.own.segments;
         let report = EndReport {
             segments,
             continued_copies,
-            number: stored.own.number.saturating_add(1),
+            number: stored.own.number.saturating_add(u64::from(is_new)),
         };
-        let stored = self.exchange(registration, &report)?;
+        let stored = self.send(registration, &report, checked)?;
 
         Ok(Reported {
             archive_id: registration.location.archive_id,
@@ -158,7 +163,7 @@ impl<K: Register> EndReporter<K> {
             if now.monotonic < reported.next_gap {
                 return Err(Error::new(Reason::Conflict, "another host reports them"));
             }
-            self.record_lost_time(reported.checked.wall_ms, &stored)?;
+            self.record_lost_time(reported.checked.wall_ms..now.wall_ms, &stored)?;
             reported.number = stored.number;
             reported.next_gap = now.monotonic + GAP_INTERVAL;
             // The cluster has those of the lost time.
@@ -174,13 +179,29 @@ impl<K: Register> EndReporter<K> {
                 continued_copies: Vec::new(),
                 number: reported.number,
             };
-            self.exchange(registration, &report)?;
+            self.send(registration, &report, now)?;
 
             reported.segments = report.segments;
             reported.bytes = bytes;
             reported.next_write = now.monotonic + WRITE_INTERVAL;
         }
         Ok(())
+    }
+
+    fn send(
+        &self,
+        registration: &Registration,
+        report: &EndReport,
+        checked: Moment,
+    ) -> Result<StoredEnds, Error> {
+        if !report.segments.is_empty() {
+            let last = LastReport {
+                number: report.number,
+                checked_ms: checked.wall_ms,
+            };
+            last.save(self.segments.dir()).map_err(unreadable)?;
+        }
+        self.exchange(registration, report)
     }
 
     fn exchange(
@@ -201,15 +222,26 @@ impl<K: Register> EndReporter<K> {
         Ok((segments, bytes))
     }
 
-    /// Records the time since the snapshot to which this process was reverted.
-    fn record_lost_time(&self, from_ms: u64, stored: &ArchiveEnd) -> Result<(), Error> {
+    /// Records a gap for a reverted process that has ended before it reached the cluster.
+    fn compare_last_report(&self, stored: &ArchiveEnd) -> Result<(), Error> {
+        let dir = self.segments.dir();
+        match LastReport::load(dir) {
+            Some(last) if last.number < stored.number && !has_gap_at(dir, stored.reported_ms) => {
+                self.record_lost_time(last.checked_ms..self.segments.started_ms(), stored)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Records the time from the snapshot to the revert, which are both within `period`.
+    fn record_lost_time(&self, period: Range<u64>, stored: &ArchiveEnd) -> Result<(), Error> {
         // This host's clock may have been reverted too.
         let last_write_ms = stored.reported_ms + WRITE_INTERVAL.as_millis() as u64;
-        let to_ms = last_write_ms.max(sys::clock::wall_ms()).max(from_ms);
-        self.wait_for(self.segments.record_gap(from_ms, to_ms))?;
+        let to_ms = last_write_ms.max(period.end).max(period.start);
+        self.wait_for(self.segments.record_gap(period.start, to_ms))?;
 
         tracing::warn!(
-            "the cluster knows of writes that this process has not made, as after its host was \
+            "the cluster knows of writes that this archive lacks, as after its host was \
              reverted to a snapshot: a gap is recorded; see `ward archive gaps`"
         );
         Ok(())

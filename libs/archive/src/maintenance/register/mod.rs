@@ -9,6 +9,7 @@
 mod end;
 mod end_reports;
 mod forecast;
+mod last_report;
 #[cfg(test)]
 mod tests;
 mod work;

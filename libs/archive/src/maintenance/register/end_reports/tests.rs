@@ -41,6 +41,38 @@ fn a_process_that_has_forgotten_its_reports_records_one_gap_up_to_the_last() {
 }
 
 #[test]
+fn a_reverted_process_that_ends_without_the_kms_leaves_its_gap_to_the_next() {
+    let mut rig = TestArchive::start();
+    let mut reporter = EndReporter::new(rig.running().segments(), Cluster::default());
+    send_and_report(&rig, &mut reporter);
+
+    let restart = |rig: &mut TestArchive, reporter: EndReporter<Cluster>| {
+        let EndReporter { kms, segments, .. } = reporter;
+        drop(segments);
+        rig.restart();
+
+        let mut reporter = EndReporter::new(rig.running().segments(), kms);
+        send_and_report(rig, &mut reporter);
+        reporter
+    };
+    let reporter = restart(&mut rig, reporter);
+    assert!(rig.gaps().is_empty());
+
+    // The cluster has a report from the lost time.
+    let reported_ms = sys::clock::wall_ms();
+    let mut end = reporter.kms.end.lock().unwrap();
+    (end.number, end.reported_ms) = (end.number + 1, reported_ms);
+    drop(end);
+
+    let reporter = restart(&mut rig, reporter);
+    restart(&mut rig, reporter);
+    let [GapInfo { gap, .. }] = &rig.gaps()[..] else {
+        panic!("{:?}", rig.gaps());
+    };
+    assert!((gap.from_ms..=gap.to_ms).contains(&reported_ms));
+}
+
+#[test]
 fn a_report_whose_answer_is_lost_is_no_gap() {
     let rig = TestArchive::start();
     let mut reporter = EndReporter::new(rig.running().segments(), Cluster::default());
