@@ -22,8 +22,8 @@ impl LifeSupportByClass {
         *locked(&self.0) = Some(known.collect());
     }
 
-    /// The number is NaN without the cluster's `health`, before the first evaluation, and instead of
-    /// 0 while a device pauses whose class is not known.
+    /// The number is NaN without the cluster's `health`, before the first evaluation, and instead
+    /// of 0 while a device pauses whose class is not known.
     pub(super) fn set_gauge(&self, health: Option<&mut Health>) {
         let count = health.and_then(|health| self.count_faults(health));
         gauge!("ward_collector_routes_not_delivering", "criticality" => "life-support")

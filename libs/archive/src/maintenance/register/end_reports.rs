@@ -1,8 +1,8 @@
-//! Tells the cluster how far the written archive has come, and records a gap if the cluster knows of
-//! more, as after this host was reverted to a snapshot.
+//! Tells the cluster how far the written archive has come, and records a gap if the cluster knows
+//! of more, as after this host was reverted to a snapshot.
 //!
-//! A process that starts from the snapshot's disk lacks the newest segments. One that continues from
-//! the snapshot's memory may write to the same segments, and lacks only the count of its reports.
+//! A process that starts from the snapshot's disk lacks the newest segments. One that continues
+//! from its memory may write to the same segments, and lacks only the count of its reports.
 
 #[cfg(test)]
 mod tests;

@@ -25,7 +25,7 @@ impl LastReport {
         })
     }
 
-    /// Must precede the report. An outdated file would be taken for a revert, so a failure removes it.
+    /// Must precede the report. An outdated file would look like a revert, so a failure removes it.
     pub(super) fn save(self, dir: &Path) -> io::Result<()> {
         let path = dir.join(FILE_NAME);
         let Err(error) = self.overwrite(&path) else {
