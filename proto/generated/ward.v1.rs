@@ -4699,6 +4699,9 @@ pub struct ClusterDelivery {
     /// The recent results of all cores.
     #[prost(message, repeated, tag = "5")]
     pub service_checks: ::prost::alloc::vec::Vec<ServiceCheckResult>,
+    /// Differs after each change of a class, so that a caller who has stored the classes reads them again.
+    #[prost(uint64, tag = "6")]
+    pub classes_revision: u64,
 }
 /// What is known of a route, or of one of its paths.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]

@@ -201,6 +201,7 @@ impl From<ClusterDelivery> for v1::ClusterDelivery {
             spare_faults: delivery.spare_faults.into_iter().map(fault).collect(),
             unreported: delivery.unreported,
             has_routes: delivery.has_routes,
+            classes_revision: delivery.classes_revision,
             service_checks: delivery
                 .service_checks
                 .into_iter()
@@ -226,6 +227,7 @@ impl From<v1::ClusterDelivery> for ClusterDelivery {
             spare_faults: delivery.spare_faults.into_iter().map(fault).collect(),
             unreported: delivery.unreported,
             has_routes: delivery.has_routes,
+            classes_revision: delivery.classes_revision,
             service_checks: delivery
                 .service_checks
                 .into_iter()

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use inventory::Snapshot;
 use kms_client::health::Health;
@@ -10,16 +11,28 @@ use metrics::gauge;
 
 use super::locked;
 
-/// For each device whose class is known, as of the last evaluation.
 #[derive(Default)]
-pub(super) struct LifeSupportByClass(Mutex<Option<BTreeMap<String, bool>>>);
+pub(super) struct LifeSupportByClass {
+    /// For each device whose class is known, as of the last evaluation.
+    devices: Mutex<Option<BTreeMap<String, bool>>>,
+    /// As of the last status.
+    classes_revision: AtomicU64,
+}
 
 impl LifeSupportByClass {
     pub(super) fn replace(&self, inventory: &Snapshot) {
         let ids = inventory.rows.iter().map(|row| &row.id);
         let known =
             ids.filter_map(|id| Some((id.clone(), inventory.is_life_support_by_class(id)?)));
-        *locked(&self.0) = Some(known.collect());
+        *locked(&self.devices) = Some(known.collect());
+    }
+
+    /// Whether a class has changed since the last call.
+    pub(super) fn has_class_changed(&self, health: Option<&Health>) -> bool {
+        let revision = health
+            .and_then(Health::delivery)
+            .map(|it| it.classes_revision);
+        revision.is_some_and(|it| self.classes_revision.swap(it, Ordering::Relaxed) != it)
     }
 
     /// The number is NaN without the cluster's `health`, before the first evaluation, and instead
@@ -31,7 +44,7 @@ impl LifeSupportByClass {
     }
 
     fn count_faults(&self, health: &mut Health) -> Option<usize> {
-        let devices = locked(&self.0);
+        let devices = locked(&self.devices);
         let devices = devices.as_ref()?;
         health.apply_classes(|device| devices.get(device).copied());
 

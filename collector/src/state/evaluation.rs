@@ -16,6 +16,7 @@ use findings::evaluation::{
 };
 use findings::limits::OCCURRENCES_MAX;
 use inventory::{Observed, Snapshot};
+use kms_client::health::Health;
 use metrics::gauge;
 use routes::delivery::DeliveryQuery;
 use tokio::sync::Notify;
@@ -158,7 +159,7 @@ impl Collector {
         }
     }
 
-    /// Evaluates whenever the nodes have refused another identity, or the state of a disk changes.
+    /// Evaluates whenever the nodes have refused another identity, or a class or a disk changes.
     pub(crate) async fn follow_nodes(self: &Arc<Self>) -> Infallible {
         loop {
             sleep(REFUSALS_POLL).await;
@@ -167,26 +168,32 @@ impl Collector {
     }
 
     async fn poll_nodes(self: &Arc<Self>) {
-        let (has_new_refusal, have_disks_changed) = futures::join!(
+        let (has_new_refusal, mut health) = futures::join!(
             self.evaluator.refusals.read(&self.client),
             self.read_cluster_health()
         );
-        if has_new_refusal || have_disks_changed {
+        let have_disks_changed = self.disks.update(health.as_ref());
+
+        let life_support = &self.evaluator.life_support;
+        let has_class_changed = life_support.has_class_changed(health.as_ref());
+        if has_class_changed {
+            self.read_declarations_since(sys::clock::monotonic()).await;
+        }
+
+        if has_new_refusal || have_disks_changed || has_class_changed {
             self.evaluate_findings(sys::clock::monotonic()).await;
         }
+        life_support.set_gauge(health.as_mut());
     }
 
-    /// The status leaves no audit record. Returns whether other disks lack space than before.
-    async fn read_cluster_health(&self) -> bool {
+    /// The status leaves no audit record.
+    async fn read_cluster_health(&self) -> Option<Health> {
         let query = DeliveryQuery::default();
         let report = Box::pin(self.client.cluster_report_with_delivery(query)).await;
         if let Err(error) = &report {
             tracing::debug!("the status of the cluster was not read: {error}");
         }
-
-        let mut health = report.ok().map(|report| report.health);
-        self.evaluator.life_support.set_gauge(health.as_mut());
-        self.disks.update(health.as_ref())
+        report.ok().map(|report| report.health)
     }
 
     /// Evaluates what the cluster has now. Callers that wait together share one reading.

@@ -4,13 +4,10 @@
 //! criticality only through a class counts as unknown here, and thereby as critical.
 
 use common::criticality::Criticality;
-use common::document::DocumentKind;
 use prost::Message;
-use ward_proto::documents::v1::Class;
 use ward_proto::v1::Inventory;
 
 use crate::api::context::NodeContext;
-use crate::api::documents;
 use crate::api::error::ApiError;
 use crate::state::{DeviceRecord, RecordPath};
 
@@ -28,11 +25,4 @@ pub(crate) fn declared(node: &NodeContext, device: &DeviceRecord) -> Result<Stri
     let text = node.crypto.open_record(&path, &device.sealed)?;
     let inventory = Inventory::decode(text.expose());
     Ok(inventory.map(|it| it.criticality).unwrap_or_default())
-}
-
-/// Whether any class is life support, or cannot be read.
-pub(crate) fn may_have_life_support_class(node: &NodeContext) -> bool {
-    let is_life_support =
-        |class: Class| Criticality::of(&class.criticality) == Criticality::LifeSupport;
-    documents::any(node, DocumentKind::Class, is_life_support) != Some(false)
 }

@@ -202,6 +202,14 @@ pub(crate) fn any<T: DeserializeOwned>(
     Some(false)
 }
 
+/// Changes with each write and deletion of a document of this kind.
+pub(crate) fn revision_of_all(index: &Index, kind: DocumentKind) -> u64 {
+    let first = key(kind, "");
+    let documents = index.documents(&first);
+    let stamps = documents.map(|(_, it)| it.written_ms.wrapping_add(it.revision));
+    stamps.fold(0, u64::wrapping_add)
+}
+
 /// When a document was written, and its body. `None` also if it cannot be read.
 pub(crate) fn parsed<T: DeserializeOwned>(
     node: &NodeContext,

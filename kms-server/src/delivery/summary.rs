@@ -58,6 +58,7 @@ pub(crate) fn summarize(
         spare_faults: spares.0.into_values().collect(),
         unreported: Vec::new(),
         has_routes,
+        classes_revision: 0,
         service_checks,
     }
 }

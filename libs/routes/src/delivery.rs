@@ -157,6 +157,8 @@ pub struct ClusterDelivery {
     /// The gateways without a recent report.
     pub unreported: Vec<String>,
     pub has_routes: bool,
+    /// Differs after each change of a class.
+    pub classes_revision: u64,
     pub service_checks: Vec<ServiceCheckResult>,
 }
 

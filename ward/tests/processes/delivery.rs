@@ -102,8 +102,6 @@ fn life_support_by_its_class_is_quiet_in_every_status() {
     assert_eq!(json_of(&stack, "device diagnose mon-1")["cause"], "quiet");
     until_console_shows(&console, "bad");
 
-    // A reading of the findings brings the collector's classes up to date.
-    json_of(&stack, "finding list");
     let ops = readiness::address(&stack, "collector/collector.toml", ["ops", "listen"]);
     wait_for("the collector's metric", || {
         let series = "ward_collector_routes_not_delivering{criticality=\"life-support\"} 1\n";

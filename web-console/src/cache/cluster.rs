@@ -1,7 +1,7 @@
 //! The health of the cluster, for the notices of every page. Its status is not audited, so it can
 //! be polled.
 
-use std::mem::{Discriminant, discriminant};
+use std::mem::{Discriminant, discriminant, replace};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use common::status::Status;
@@ -24,6 +24,8 @@ struct Latest {
     /// `None` before the first answer.
     gateways: Option<Vec<GatewayState>>,
     routes: Vec<RouteState>,
+    /// No watch reports a changed class.
+    classes_revision: u64,
     /// `None` while the cluster does not answer.
     delivery: Option<AreaVerdict>,
 }
@@ -58,8 +60,8 @@ impl ClusterCache {
         self.latest().delivery.clone()
     }
 
-    /// Requests the status. Returns whether the health of a gateway or a route has changed.
-    /// `inventory` has the classes of devices.
+    /// Requests the status. Returns whether a class, or the health of a gateway or a route, has
+    /// changed. `inventory` has the classes of devices.
     pub(super) async fn read(&self, client: &Client, inventory: &Snapshot) -> bool {
         let report = Box::pin(client.cluster_report_with_delivery(DeliveryQuery::default()));
         let answer = timeout(CLUSTER_STATUS_WAIT, report).await;
@@ -86,10 +88,13 @@ impl ClusterCache {
         let has_route_changed = latest.routes != routes;
         latest.routes = routes;
 
+        let revision = health.delivery().map_or(0, |it| it.classes_revision);
+        let has_class_changed = replace(&mut latest.classes_revision, revision) != revision;
+
         let state = |lease| GatewayState::new(health, lease);
         let gateways = report.gateways.iter().map(state).collect();
         let before = latest.gateways.replace(gateways);
-        before.is_some() && (has_route_changed || before != latest.gateways)
+        before.is_some() && (has_route_changed || has_class_changed || before != latest.gateways)
     }
 
     fn latest(&self) -> MutexGuard<'_, Latest> {

@@ -177,7 +177,7 @@ impl Cache {
         }
     }
 
-    /// Returns whether the health of a gateway or a route has changed.
+    /// Returns whether the cluster's half may be out of date.
     async fn read_cluster(&self) -> bool {
         let inventory = Arc::clone(&self.current.borrow().snapshot);
         self.cluster.read(&self.client, &inventory).await

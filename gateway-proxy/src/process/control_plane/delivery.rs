@@ -209,9 +209,9 @@ impl Monitor {
         let is_in_pair = self.is_in_pair();
         let mut routes: Vec<_> = routes.filter(|it| is_in_pair || has_content(it)).collect();
 
-        routes.sort_by_key(|it| {
-            let has_pause = it.unusual_pause().is_some();
-            (!it.is_life_support, !it.has_problem(), !has_pause)
+        routes.sort_by_key(|route| {
+            let has_pause = route.unusual_pause().is_some();
+            (!route.is_life_support, !route.has_problem(), !has_pause)
         });
         let mut bytes = 0;
         routes.retain(|route| {

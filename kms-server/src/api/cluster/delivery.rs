@@ -4,11 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use common::criticality::Criticality;
 use common::document::DocumentKind;
 use routes::delivery::{
     CORE_NOT_LISTED, ClusterDelivery, DeliveryQuery, DeliveryReport, RouteDelivery, SpareFault,
 };
 use serde::Deserialize;
+use ward_proto::documents::v1::Class;
 use ward_proto::health::gateway_runs;
 use ward_proto::v1::{self, GatewayStatus};
 
@@ -18,10 +20,13 @@ use crate::delivery::{Received, query_for_pairs, summarize};
 use crate::paths::unlisted_cores;
 use crate::state::{Index, Role};
 
-/// Adds the routes that a class may make those of quiet life support.
+/// Adds the unusual pauses if a class is life support, or cannot be read.
 pub(super) fn completed(node: &NodeContext, query: &DeliveryQuery) -> DeliveryQuery {
+    let is_life_support =
+        |class: Class| Criticality::of(&class.criticality) == Criticality::LifeSupport;
+
     DeliveryQuery {
-        with_pauses: criticality::may_have_life_support_class(node),
+        with_pauses: documents::any(node, DocumentKind::Class, is_life_support) != Some(false),
         ..query.clone()
     }
 }
@@ -45,6 +50,7 @@ pub(super) async fn of(
         delivery.routes.retain(|route| query.includes(route));
         delivery.unreported = unreported;
         delivery.spare_faults.extend(unlisted(index));
+        delivery.classes_revision = documents::revision_of_all(index, DocumentKind::Class);
         delivery
     });
 
@@ -74,11 +80,8 @@ fn depends_on_class(node: &NodeContext, route: &RouteDelivery) -> bool {
     let device = node
         .replica
         .read(|index| index.device(&route.device).cloned());
-    device.is_some_and(|it| {
-        criticality::declared(node, &it)
-            .unwrap_or_default()
-            .is_empty()
-    })
+    let declared = device.map(|it| criticality::declared(node, &it).unwrap_or_default());
+    declared.is_some_and(|it| it.is_empty())
 }
 
 /// For a caller who may not list routes.

@@ -107,7 +107,8 @@ fn a_run_that_never_reached_the_kms_leaves_a_period_without_an_offset() {
 
 #[test]
 fn runs_without_the_archive_leave_their_periods_to_the_next() {
-    let (dir, state) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let state = tempfile::tempdir().unwrap();
     let record = || Record::new(Some(state.path().to_owned()));
 
     run_with(record(), None, 100, &[(110, -WEEK_MS, false)]);
