@@ -23,6 +23,10 @@ pub(crate) struct PathUse {
     is_counted: bool,
     /// The bytes to and from the destination that were noted.
     noted: [u64; 2],
+    /// The bytes to the destination that belong to no message.
+    filler: u64,
+    /// Only of HL7: when the first bytes were sent that have no answer yet.
+    unanswered_since: Option<Instant>,
 }
 
 impl PathUse {
@@ -35,6 +39,8 @@ impl PathUse {
             accepted_at: None,
             is_counted: false,
             noted: [0; 2],
+            filler: 0,
+            unanswered_since: None,
         })
     }
 
@@ -65,8 +71,18 @@ impl PathUse {
         }
     }
 
+    /// Takes a short read. Some senders of HL7 keep their connection open with line ends or empty
+    /// frames, which get no answer and show nothing of the device's work.
+    pub(crate) fn note_short_read(&mut self, bytes: &[u8]) {
+        let is_filler = |byte: &u8| byte.is_ascii_control() || *byte == b' ';
+        if self.route.protocol == Protocol::Hl7 && bytes.iter().all(is_filler) {
+            self.filler += bytes.len() as u64;
+        }
+    }
+
     /// Called with the totals of the flow's bytes whenever it has moved some.
     pub(crate) fn note_bytes(&mut self, sent: u64, received: u64) {
+        let sent = sent.saturating_sub(self.filler);
         if self.accepted_at.is_none() || self.noted == [sent, received] {
             return;
         }
@@ -80,6 +96,11 @@ impl PathUse {
             if has_grown && !flag.load(Ordering::Relaxed) {
                 flag.store(true, Ordering::Relaxed);
             }
+        }
+        if received > self.noted[1] {
+            self.unanswered_since = None;
+        } else if self.route.protocol == Protocol::Hl7 {
+            self.unanswered_since.get_or_insert_with(monotonic);
         }
         self.noted = [sent, received];
 
@@ -99,11 +120,17 @@ impl PathUse {
     }
 
     /// The flow has ended cleanly in both directions.
-    pub(crate) fn finished(&self) {
+    pub(crate) fn finished(&self, now: Instant) {
+        // Its sender has given up, and may connect again sooner than a server counts as silent.
+        let has_waited = |since: Instant| now >= since + ANSWER_WAIT_MIN;
+        if self.unanswered_since.is_some_and(has_waited) {
+            return self.route.state().arrived(Some(self.path), now);
+        }
+
         match self.noted {
             [0, _] => {}
             [_, 0] if self.route.protocol.awaits_answer() => self.dropped(Cause::UPSTREAM_CLOSED),
-            _ => self.route.state().finished(Some(self.path), monotonic()),
+            _ => self.route.state().finished(Some(self.path), now),
         }
     }
 

@@ -170,6 +170,48 @@ fn an_open_connection_fails_when_its_server_stops_answering() {
     assert_eq!(route.report(at(31)).state, Delivering);
 }
 
+/// A route whose server has answered until the fifth second, and its open flow.
+fn answered_route(at: &impl Fn(u64) -> Instant) -> (Arc<RouteTracker>, Box<PathUse>) {
+    let route = tracker(Protocol::Hl7);
+    let mut flow = PathUse::new(&route, 0);
+    flow.accepted(true);
+
+    for second in 1..=5 {
+        flow.note_bytes(second * 100, second);
+        route.tick(at(second));
+    }
+    (route, flow)
+}
+
+#[test]
+fn a_silent_server_fails_also_if_its_device_gives_up_and_connects_again() {
+    let at = clock();
+    let (route, _) = answered_route(&at);
+
+    for second in (6..30).step_by(4) {
+        let mut flow = PathUse::new(&route, 0);
+        flow.accepted(true);
+        flow.note_bytes(100, 0);
+        route.tick(at(second));
+        flow.finished(at(second + 3));
+        route.tick(at(second + 3));
+    }
+    assert_eq!(route.report(at(30)).reason, "UPSTREAM_SILENT");
+}
+
+#[test]
+fn bytes_between_messages_await_no_answer() {
+    let at = clock();
+    let (route, mut flow) = answered_route(&at);
+
+    for second in 6..=40 {
+        flow.note_short_read(b"\x0b\x1c\r");
+        flow.note_bytes(500 + (second - 5) * 3, 5);
+        route.tick(at(second));
+    }
+    assert_eq!(route.report(at(40)).state, Delivering);
+}
+
 #[test]
 fn a_core_that_fails_alone_is_avoided_and_named() {
     let at = clock();

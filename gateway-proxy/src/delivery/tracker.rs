@@ -355,8 +355,13 @@ impl RouteTracker {
 impl State {
     /// A flow has delivered all its bytes, on a path or past them.
     pub(super) fn finished(&mut self, path: Option<usize>, now: Instant) {
-        self.evidence.finished(now);
+        self.arrived(path, now);
         self.answers.settle();
+    }
+
+    /// The same, for a flow whose answer is still missed.
+    pub(super) fn arrived(&mut self, path: Option<usize>, now: Instant) {
+        self.evidence.finished(now);
         if let Some(path) = path {
             self.evidence.served(path);
         }

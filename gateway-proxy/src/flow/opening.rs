@@ -116,7 +116,7 @@ impl Flow<'_> {
         };
 
         match ending {
-            FlowEnd::Finished => path.finished(),
+            FlowEnd::Finished => path.finished(sys::clock::monotonic()),
             FlowEnd::Refused(_) => path.dropped(Cause::REFUSED_BY_RULES),
             FlowEnd::TunnelLost(_) => path.broken(),
             FlowEnd::LocalLost(_) => path.reset_by_source(),

@@ -196,6 +196,10 @@ impl Flow<'_> {
                 Poll::Ready(Ok(count)) => count,
             };
 
+            if let Some(path) = self.path.as_mut().filter(|_| count <= SHORT_READ_MAX) {
+                path.note_short_read(&buffer[FRAME_HEADER_BYTES..][..count]);
+            }
+
             let queued = if count == 0 {
                 self.queue_fin()
             } else {
@@ -394,6 +398,9 @@ fn each_block_mut(buffer: &mut [u8], count: usize, mut work: impl FnMut(&mut [u8
         left -= length;
     }
 }
+
+/// No message is as short, and the first block has all of it.
+const SHORT_READ_MAX: usize = 16;
 
 const BLOCKS_MAX: usize = READ_SIZES[READ_SIZES.len() - 1] / RECORD_PLAINTEXT_BYTES;
 

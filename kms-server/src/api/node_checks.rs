@@ -24,6 +24,7 @@ struct Results {
     seals: Option<(Instant, Vec<(String, bool)>)>,
     folder: Option<FolderSecrets>,
     audit_log_fault: Option<Status>,
+    audit_copy_fault: Option<Status>,
     backups: Option<(Instant, Option<OtherGeneration>)>,
     /// The last gateway that knew a later generation.
     gateway: Option<(Instant, String, Generation)>,
@@ -56,6 +57,15 @@ impl NodeChecks {
     /// Present while the audit log is not the one that the node wrote before.
     pub(crate) fn audit_log_fault(&self) -> Option<Status> {
         self.results().audit_log_fault.clone()
+    }
+
+    pub(crate) fn record_audit_copy(&self, fault: Option<Status>) {
+        self.results().audit_copy_fault = fault;
+    }
+
+    /// Present while the copy in the target of backups has records that the audit log lacks.
+    pub(crate) fn audit_copy_fault(&self) -> Option<Status> {
+        self.results().audit_copy_fault.clone()
     }
 
     /// Records that the backups were searched, and what was found.

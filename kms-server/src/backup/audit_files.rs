@@ -20,6 +20,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use super::audit_divergence;
 use super::audit_removals::Removals;
 use super::target::Target;
 use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, Part, first_sequence};
@@ -190,6 +191,8 @@ impl AuditCopier {
         is_expired: &dyn Fn(u64) -> bool,
     ) -> io::Result<Progress> {
         let names = own.names()?;
+        audit_divergence::check(own, &names, &self.audit_dir)?;
+
         let is_anchored = match copy_files(own, &names, &self.audit_dir, is_expired)? {
             Some(end) => copy_anchors(own, self.node, &self.anchors_file, end)?,
             None => false,

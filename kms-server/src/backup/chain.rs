@@ -12,6 +12,7 @@ use super::folder::{Folder, marked_ms, reader};
 use super::fork::{Branch, Fork};
 use super::names::{FULL, INCREMENT, OVERLAP, OverlapMark, full_name, mark_prefix};
 use super::read::FileReader;
+use super::rollback::Progress;
 use super::{BackupError, Contents, Entry, Header, Inspected, Target, TargetSettings, Verified};
 use crate::ca::Authority;
 use crate::seal::{RootKey, SealSecret, SealSettings};
@@ -143,6 +144,34 @@ impl Backup {
                 reaches: self.last().index,
                 known,
                 newer: newer.to_owned(),
+            }),
+        }
+    }
+
+    /// Refuses a backup that was saved after its nodes were put back, beside the files of the time
+    /// that they lost. Its index is higher, so only its `state` shows that.
+    pub(crate) fn check_history(
+        &self,
+        state: &Index,
+        allow_older: bool,
+    ) -> Result<(), BackupError> {
+        if allow_older && self.selection == Selection::File {
+            return Ok(());
+        }
+
+        let own = self.last();
+        let is_lost = |(_, full): &(&Path, &Header)| {
+            let increment = self.folder.last_increment(full);
+            let last = increment.as_ref().unwrap_or(full);
+            let seems_older = last.generation() == own.generation() && last.index <= own.index;
+            seems_older && Progress::of(last).is_ahead_of(state)
+        };
+        let lost = self.others().filter(is_lost);
+        match lost.max_by_key(|(path, header)| self.folder.end(path, header).0) {
+            None => Ok(()),
+            Some((other, _)) => Err(BackupError::RolledBack {
+                chosen: self.path.clone(),
+                other: other.to_owned(),
             }),
         }
     }

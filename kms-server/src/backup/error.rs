@@ -56,6 +56,11 @@ pub enum BackupError {
         /// The file that has it.
         newer: PathBuf,
     },
+    #[error(
+        "{chosen} was saved after its nodes were put back to an older copy, and lacks changes that \
+         {other} has: name the one of these files that you mean, with --allow-older"
+    )]
+    RolledBack { chosen: PathBuf, other: PathBuf },
     /// An increment is damaged or missing.
     #[error(
         "the backup is whole up to index {reaches}; {increment} is damaged, or an increment before \
@@ -89,7 +94,7 @@ impl BackupError {
             | Self::NotForPractice => Reason::InvalidArgument,
             Self::Cut | Self::Damaged(_) | Self::Gap { .. } => Reason::VerifyFailed,
             Self::Newer { .. } => Reason::VersionNewer,
-            Self::Older { .. } | Self::Forked(_) => Reason::Conflict,
+            Self::Older { .. } | Self::Forked(_) | Self::RolledBack { .. } => Reason::Conflict,
             Self::Seal(_) => Reason::OpenFailed,
             Self::Rotating => Reason::Unavailable,
             Self::Io(error) if sys::file::is_full(error) => Reason::StorageFull,

@@ -109,7 +109,7 @@ impl Folder {
     }
 
     /// The last one whose header can be read.
-    fn last_increment(&self, full: &Header) -> Option<Header> {
+    pub(super) fn last_increment(&self, full: &Header) -> Option<Header> {
         let newest_first = self.increments.iter().rev();
         let mut own = newest_first.filter(|(_, id, _)| *id == full.backup_id);
         own.find_map(|(_, _, path)| Some(reader(path).ok()?.header))

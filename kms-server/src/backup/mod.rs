@@ -3,6 +3,7 @@
 //! A full backup is a snapshot at one index. Each increment has the records that changed since an
 //! earlier index, and needs the full backup that it belongs to.
 
+mod audit_divergence;
 mod audit_download;
 pub(crate) mod audit_files;
 mod audit_removals;
@@ -23,6 +24,7 @@ mod target;
 mod verify;
 mod write;
 
+pub(crate) use audit_divergence::Diverged;
 pub use audit_download::download_audit_logs;
 pub(crate) use chain::remove;
 pub use chain::{Backup, download, hidden_files};

@@ -11,7 +11,7 @@ use common::generation::Generation;
 
 use super::names::{FULL, parse_increment_name};
 use super::read::FileReader;
-use super::{BackupError, Target};
+use super::{BackupError, Header, Target};
 use crate::state::{BackupRecord, Index};
 
 /// Why a node deletes nothing permanently. It is displayed with what to do.
@@ -106,6 +106,13 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
+    pub(super) fn of(header: &Header) -> Self {
+        Self {
+            changes: header.changes,
+            announced: header.announced.then_some(header.index),
+        }
+    }
+
     /// Whether the file has changes that this state lacks. The count shows that only until the
     /// cluster has made as many other changes, and an announcement for good.
     pub(crate) fn is_ahead_of(self, index: &Index) -> bool {
@@ -199,10 +206,7 @@ fn read_progress(
     let is_own =
         header.cluster_id == history.cluster_id && header.generation() == history.generation;
 
-    Ok(is_own.then_some(Progress {
-        changes: header.changes,
-        announced: header.announced.then_some(header.index),
-    }))
+    Ok(is_own.then(|| Progress::of(&header)))
 }
 
 const RECORD: &str = "rolled-back";

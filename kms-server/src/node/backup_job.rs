@@ -10,6 +10,7 @@ use std::time::Duration;
 use common::confirmed_time::UNCONFIRMED;
 use common::generation::Generation;
 use common::reason::Reason;
+use common::status::Status;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
 use crate::api::context::NodeContext;
@@ -19,8 +20,8 @@ use crate::api::retention::Job;
 use crate::api::unseal;
 use crate::api::write_tasks::blocking;
 use crate::backup::{
-    BackupError, Prepared, Source, Target, audit_files, epoch_in_name, full_name, increment_name,
-    scheduled_name, verify_written,
+    BackupError, Diverged, Prepared, Source, Target, audit_files, epoch_in_name, full_name,
+    increment_name, scheduled_name, verify_written,
 };
 use crate::config::BackupSchedule;
 use crate::crypto::CryptoError;
@@ -367,10 +368,21 @@ pub(super) async fn audit_copy_loop(node: &Arc<NodeContext>, layout: &Layout) {
             (copied, copier)
         })
         .await;
-        if let Err(error) = copied {
-            report_uncopied(&error);
-        }
+        record_audit_copy(node, copied);
     }
+}
+
+/// Another failure does not show whether a divergence has ended.
+fn record_audit_copy(node: &NodeContext, copied: std::io::Result<()>) {
+    let Err(error) = copied else {
+        return node.checks.record_audit_copy(None);
+    };
+
+    if let Some(diverged) = Diverged::within(&error) {
+        let fault = Status::bad(diverged.to_string(), Diverged::REMEDY);
+        node.checks.record_audit_copy(Some(fault));
+    }
+    report_uncopied(&error);
 }
 
 fn report_uncopied(error: &dyn Display) {

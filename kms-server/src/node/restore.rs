@@ -97,6 +97,7 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
     let layout = Layout::new(&options.config.data_dir);
     let generation = check(options, &layout)?;
     let (opened, mut state) = backup.load(&options.secret)?;
+    backup.check_history(&state, options.allow_older)?;
     let fork_indexes = fork_indexes(backup, &state);
 
     layout.create()?;

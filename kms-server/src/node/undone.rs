@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use common::generation::Generation;
+use common::time::parse_rfc3339;
 use serde::{Deserialize, Serialize};
 
 use crate::api::verbs::Verb;
@@ -63,6 +64,7 @@ impl Undone {
         let lost = LostIndexes {
             after_backup: backup.last().index,
             after_forks: fork_indexes,
+            after_ms: backup.last().created_ms + CLOCK_DIFFERENCE_MS,
         };
         Self::read(folders, &backup.last().cluster_id, lost)
     }
@@ -99,14 +101,21 @@ struct LostIndexes<'a> {
     after_backup: u64,
     /// From each of these to the end of its generation.
     after_forks: &'a [u64],
+    /// From this time on whatever their index, since nodes that were put back use those again.
+    after_ms: u64,
 }
 
 impl LostIndexes<'_> {
-    fn contains(&self, index: u64) -> bool {
+    fn contains(&self, line: &Line) -> bool {
+        let index = line.applied_index;
         let follows = |fork: &u64| {
             index >= *fork && Generation::of_index(index) == Generation::of_index(*fork)
         };
-        index >= self.after_backup || self.after_forks.iter().any(follows)
+        let is_after_rollback = || {
+            Generation::of_index(index) == Generation::of_index(self.after_backup)
+                && parse_rfc3339(&line.time) > Some(self.after_ms)
+        };
+        index >= self.after_backup || self.after_forks.iter().any(follows) || is_after_rollback()
     }
 }
 
@@ -200,8 +209,7 @@ impl LogReader<'_> {
         let calls = lines
             .iter()
             .filter(|it| it.kind == "call" && it.applied_index > 0);
-        let (earlier, later): (Vec<_>, Vec<_>) =
-            calls.partition(|it| !self.lost.contains(it.applied_index));
+        let (earlier, later): (Vec<_>, Vec<_>) = calls.partition(|it| !self.lost.contains(it));
         for line in later.iter().filter(|line| is_change(line)) {
             if self.changes.len() >= CHANGES_MAX {
                 return Err(io::Error::other("it has too many changes to list them all"));
@@ -242,3 +250,6 @@ const NEVER_REPEATED: [&str; 6] = [
     "DeleteBackup",
 ];
 const CHANGES_MAX: usize = 100_000;
+
+/// A record is dated a moment after its change, and by the clock of another node than the backup.
+const CLOCK_DIFFERENCE_MS: u64 = 5_000;

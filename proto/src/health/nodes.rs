@@ -68,7 +68,7 @@ fn all_nodes(nodes: &[NodeStatus], leader: Option<ClusterHealth>) -> Verdict {
     if !addresses.is_empty() {
         let addresses = addresses.join(", ");
         let cause = format!("the audit log is missing or another one at {addresses}");
-        return Status::bad(cause, "run `ward store list` there").into();
+        return Status::bad(cause, "see the fault of that node").into();
     }
 
     let tolerance = match failure_tolerance {

@@ -153,6 +153,34 @@ fn a_rollback_is_found_after_more_changes_than_were_lost() {
     site.mount();
     start(&mut site.real, 1);
     until_rollback_is_reported(&site.real);
+
+    // Once it has the highest index, a restore of the folder would take this one.
+    site.run(&["key add c", "key add d", "key add e"]);
+    site.run(&[&format!("backup save {}/by-hand.wbk", site.folder())]);
+    site.real.stop(1);
+    let refused = site.restore(&site.spare_host(101), 101, "");
+    assert_refused(&refused, "CONFLICT", "after its nodes were put back");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_node_that_has_lost_only_audit_records_says_so() {
+    let mut site = Site::start();
+    site.real.stop(1);
+    let snapshot = Snapshot::of(&site.real, 1);
+
+    let copies = || files_below(&site.share.path().join("audit"));
+    let before = copies();
+    start(&mut site.real, 1);
+    wait_for("a further copy", || (copies() != before).then_some(()));
+    site.real.stop(1);
+    snapshot.put_back();
+
+    start(&mut site.real, 1);
+    wait_for("the node's fault", || {
+        let status = site.real.status()?.to_string();
+        status.contains("this node's log lacks").then_some(())
+    });
 }
 
 #[test]

@@ -70,6 +70,13 @@ fn a_copy_without_the_open_segment_is_not_complete() {
     let warnings = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success(), "{warnings}");
     assert!(warnings.contains("lacks the newest segments"), "{warnings}");
+
+    let verify = ["archive", "verify", "--gateway", "core"];
+    let output = site
+        .stack
+        .ward(&[&verify[..], &["--archive-dir", &copy]].concat());
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    assert!(warnings.contains("lacks the newest segments"), "{warnings}");
 }
 
 #[test]

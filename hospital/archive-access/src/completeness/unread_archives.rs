@@ -89,7 +89,7 @@ impl UnreadArchives {
     }
 
     /// Adds the archives that were read only in folders which lack one of their newest segments.
-    fn add_missing_ends(&mut self, known: &[ArchiveStatus], archives: &[Archive], end_ms: u64) {
+    pub fn add_missing_ends(&mut self, known: &[ArchiveStatus], archives: &[Archive], end_ms: u64) {
         // Not those of a continued copy or its original, which have the same id.
         let mut undecided: Vec<_> = folders(archives).collect();
         undecided.retain(|(_, folder)| !known.iter().any(|it| is_folder_of(folder, it)));

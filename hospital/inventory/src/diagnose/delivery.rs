@@ -83,7 +83,10 @@ pub(super) fn without_collector(row: &Row) -> Diagnosis {
     let delivering = verdicts.filter(|verdict| verdict.state == DeliveryState::Delivering);
     let services: Vec<_> = delivering.map(|verdict| &verdict.service).collect();
 
-    let routes = if !services.is_empty() {
+    let mut by_class = row.route_verdicts.iter().flat_map(|it| &it.of_life_support);
+    let routes = if let Some(quiet) = by_class.find(|it| it.state == DeliveryState::Quiet) {
+        format!("it has an unusual pause on its route to {}", quiet.service)
+    } else if !services.is_empty() {
         let services = first_of(&services, NAMES_SHOWN);
         format!("its traffic for {services} is delivered")
     } else if row.routes.is_empty() {

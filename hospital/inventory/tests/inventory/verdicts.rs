@@ -87,6 +87,21 @@ fn delivery_alone_is_no_positive_answer() {
 }
 
 #[test]
+fn a_pause_that_may_be_of_life_support_is_named_without_the_collector() {
+    let paused = RouteDelivery {
+        may_be_life_support: true,
+        quiet_for: Some(std::time::Duration::from_secs(60)),
+        usual_pause: Some(std::time::Duration::from_secs(1)),
+        ..verdict(DeliveryState::Delivering, "")
+    };
+    let mut site = judged(site(), &paused);
+    site.observed = Observed::default();
+
+    let (_, found) = state_and_diagnosis(&site, &[]);
+    assert!(found.why.contains("an unusual pause"), "{found:?}");
+}
+
+#[test]
 fn a_refusal_stays_in_front_and_is_not_repeated() {
     let event = refusal(1, "ct-2", RefusalReason::UpstreamRefused);
 

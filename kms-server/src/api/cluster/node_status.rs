@@ -29,7 +29,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         disks: node.disks.reports().iter().map(Into::into).collect(),
         postponed: node.retention.postponed(),
         pending_deletions: node.retention.pending_deletions(),
-        audit_log_fault: node.checks.audit_log_fault().map(Into::into),
+        audit_log_fault: audit_fault(node).map(Into::into),
         seal_trials: node.checks.seal_trials(),
         generation_status: Some(node.checks.generation_status(node.generation()).into()),
         data_folder: secrets.map(|it| node.replica.read(|index| it.message(index))),
@@ -68,4 +68,9 @@ fn role(role: ReplicaRole) -> NodeRole {
         // It still responds, but takes no part in Raft.
         ReplicaRole::Stopped => NodeRole::Unreachable,
     }
+}
+
+fn audit_fault(node: &NodeContext) -> Option<common::status::Status> {
+    let checks = &node.checks;
+    checks.audit_log_fault().or(checks.audit_copy_fault())
 }

@@ -8,8 +8,8 @@ use crate::audit::{
     AnchorView, Audit, AuditConfig, AuditRecord, LogAnchors, LogName, LogVerifier, Problem,
 };
 use crate::backup::audit_removals::STEPS_PER_ROUND_MAX;
-use crate::backup::download_audit_logs;
 use crate::backup::target::TargetSettings;
+use crate::backup::{Diverged, download_audit_logs};
 
 struct Node {
     dir: TempDir,
@@ -241,6 +241,33 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
     }
     node.upload(&target, 0);
     assert_eq!(parts(), 0);
+}
+
+#[tokio::test]
+async fn a_log_that_was_put_back_adds_nothing_to_its_copy() {
+    let (dir, target) = folder();
+    let lost = Node::new(1);
+    lost.close_files(1).await;
+    lost.upload(&target, 0);
+    let names = lost.copy(&target).names().unwrap();
+
+    // It is shorter than the copy at first, and then longer.
+    let node = Node::new(1);
+    for files in [0, 1, 2] {
+        node.close_files(files).await;
+        let open = node.audit.open_file();
+        let error = node
+            .copier()
+            .upload(&target, &open, &|_| false)
+            .unwrap_err();
+        assert!(Diverged::within(&error).is_some(), "{error}");
+    }
+    assert_eq!(lost.verify(&target), (1, vec![]));
+    assert_eq!(lost.copy(&target).names().unwrap(), names);
+
+    fs::rename(dir.path().join("audit/node-1"), dir.path().join("kept")).unwrap();
+    node.upload(&target, 0);
+    assert_eq!(node.verify(&target), (3, vec![]));
 }
 
 #[tokio::test]

@@ -20,6 +20,7 @@ fn read(files: &[&[Value]]) -> Undone {
     let lost = LostIndexes {
         after_backup: 10,
         after_forks: &[],
+        after_ms: parse_rfc3339("2020-01-01T12:00:00Z").unwrap(),
     };
     Undone::read(std::iter::repeat_n(dir.path().to_owned(), 2), "own", lost)
 }
@@ -55,6 +56,20 @@ fn only_changes_that_succeeded_after_the_backup_are_listed_once() {
     );
     let log = &undone.logs[0];
     assert_eq!((log.through.as_deref(), &log.problem), (Some("t8"), &None));
+}
+
+#[test]
+fn a_change_after_a_rollback_is_listed_although_its_index_is_lower() {
+    let mut lines = [
+        call(1, "RotateKey", "allowed", 5),
+        call(2, "RevokeIdentity", "allowed", 6),
+    ];
+    lines[0]["time"] = json!("2020-01-01T11:00:00.000Z");
+    lines[1]["time"] = json!("2020-01-01T13:00:00.000Z");
+
+    let undone = read(&[&lines]);
+    let listed: Vec<_> = undone.changes.iter().map(|it| &it.action).collect();
+    assert_eq!(listed, ["RevokeIdentity"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use archive::reader::{
     Archive, Filter, Query, SignatureReport, StructureReport, VerifyFailure, VerifyReport,
 };
+use archive_access::completeness::UnreadArchives;
 use archive_access::reading::Reading;
 use archive_access::selection::absent::WithoutPayloads;
 use common::archive_read::Purpose;
@@ -73,18 +74,27 @@ pub(crate) async fn run(
     each::print(global, &found)?;
     warn_of_payloads(&found.without_payloads);
     if let (Some(client), Some(gateway)) = (reachable, &arguments.gateway) {
-        warn_of_spool(client, gateway).await;
+        warn_of_later_records(client, &archive, gateway).await;
     }
     faults.and(Failure::unless_good(Reason::CHECK_FAILED, &status))
 }
 
-/// The checked folder may be whole although its gateway writes elsewhere.
-async fn warn_of_spool(client: &Client, gateway: &str) {
-    let Ok((_, gateways)) = client.cluster_and_gateways().await else {
+/// The checked folder may be whole although it is a copy, or its gateway writes elsewhere.
+async fn warn_of_later_records(client: &Client, archive: &Archive, gateway: &str) {
+    let Ok(report) = client.cluster_report().await else {
         return;
     };
 
-    let health = gateways.into_iter().find(|it| it.gateway_id == gateway);
+    let mut unread = UnreadArchives::default();
+    unread.add_missing_ends(&report.archives, std::slice::from_ref(archive), u64::MAX);
+    for sentence in unread.sentences() {
+        print_note(format_args!("warning: {sentence}"));
+    }
+
+    let health = report
+        .gateways
+        .into_iter()
+        .find(|it| it.gateway_id == gateway);
     let condition = health.and_then(|it| it.condition).unwrap_or_default();
     if condition
         .faults

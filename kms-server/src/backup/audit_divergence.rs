@@ -1,0 +1,94 @@
+//! Notices a copy of an audit log that has records which the node's log lacks (ADR 0117). The node
+//! was put back then, and the copy is all that is left of those records.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::Path;
+
+use common::known_store::unless_absent;
+
+use super::target::Target;
+use crate::audit::{self, Part, first_sequence};
+
+/// Why nothing is added to a copy.
+#[derive(Debug, thiserror::Error)]
+#[error("the copy {0} has audit records that this node's log lacks")]
+pub(crate) struct Diverged(String);
+
+impl Diverged {
+    pub(crate) const REMEDY: &str = "if the node was put back to a snapshot, replace it, or restore \
+        the cluster if most nodes were; to go on as it is, move that folder out of the target, and \
+        retain it";
+
+    pub(crate) fn within(error: &io::Error) -> Option<&Self> {
+        error.get_ref()?.downcast_ref()
+    }
+}
+
+/// Fails with [`Diverged`] unless the log in `dir` continues the `copy`, which has these `names`.
+pub(super) fn check(copy: &Target, names: &[String], dir: &Path) -> io::Result<()> {
+    let local = audit::list(dir).map_err(io::Error::other)?;
+    let Some(oldest) = local.first() else {
+        return Ok(());
+    };
+
+    // Old files may have been moved away from the node.
+    let pieces = decisive_pieces(names).into_iter();
+    for piece in pieces.filter(|it| it.file >= oldest.name) {
+        if !is_in_log(copy, &piece, dir)? {
+            let diverged = Diverged(format!("{copy}/{}", piece.name));
+            return Err(io::Error::other(diverged));
+        }
+    }
+    Ok(())
+}
+
+/// A part, or a whole file.
+struct Piece {
+    name: String,
+    file: String,
+    start: u64,
+}
+
+/// The newest piece, since each record depends on all before it. Also parts that overlap, as those
+/// do that a process writes after it was reverted with its memory.
+fn decisive_pieces(names: &[String]) -> Vec<Piece> {
+    let of_part = |part: &Part| Piece {
+        name: part.to_string(),
+        file: part.file.clone(),
+        start: part.start,
+    };
+    let of_file = |name: &String| Piece {
+        name: name.clone(),
+        file: name.clone(),
+        start: 0,
+    };
+
+    let last_file = names
+        .iter()
+        .rfind(|it| first_sequence(Path::new(it)).is_some());
+    let parts = Part::among(names).filter(|part| Some(&part.file) > last_file);
+    let parts: Vec<_> = parts.collect();
+
+    let overlaps = |pair: &&[Part]| pair[0].file == pair[1].file && pair[1].start < pair[0].end;
+    let overlapping = parts.windows(2).filter(overlaps).flatten().map(of_part);
+    let newest = parts.last().map(of_part).or(last_file.map(of_file));
+    overlapping.chain(newest).collect()
+}
+
+/// One that has just expired shows nothing.
+fn is_in_log(copy: &Target, piece: &Piece, dir: &Path) -> io::Result<bool> {
+    let Some(mut source) = unless_absent(copy.read(&piece.name))? else {
+        return Ok(true);
+    };
+    let mut copied = Vec::new();
+    source.read_to_end(&mut copied)?;
+
+    let Some(mut file) = unless_absent(File::open(dir.join(&piece.file)))? else {
+        return Ok(false);
+    };
+    let mut local = Vec::new();
+    file.seek(SeekFrom::Start(piece.start))?;
+    file.take(copied.len() as u64).read_to_end(&mut local)?;
+    Ok(local == copied)
+}
