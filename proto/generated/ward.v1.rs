@@ -4699,7 +4699,7 @@ pub struct ClusterDelivery {
     /// The recent results of all cores.
     #[prost(message, repeated, tag = "5")]
     pub service_checks: ::prost::alloc::vec::Vec<ServiceCheckResult>,
-    /// Differs after each change of a class, so that a caller who has stored the classes reads them again.
+    /// Differs after each change of a class, so that a caller knows when to read them again.
     #[prost(uint64, tag = "6")]
     pub classes_revision: u64,
 }

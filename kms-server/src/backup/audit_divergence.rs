@@ -12,7 +12,7 @@ use crate::audit::{self, Part, first_sequence};
 
 /// Why nothing is added to a copy.
 #[derive(Debug, thiserror::Error)]
-#[error("the copy {0} has audit records that this node's log lacks")]
+#[error("the copy in {0} has audit records that this node's log lacks")]
 pub(crate) struct Diverged(String);
 
 impl Diverged {
@@ -36,8 +36,7 @@ pub(super) fn check(copy: &Target, names: &[String], dir: &Path) -> io::Result<(
     let pieces = decisive_pieces(names).into_iter();
     for piece in pieces.filter(|it| it.file >= oldest.name) {
         if !is_in_log(copy, &piece, dir)? {
-            let diverged = Diverged(format!("{copy}/{}", piece.name));
-            return Err(io::Error::other(diverged));
+            return Err(io::Error::other(Diverged(copy.to_string())));
         }
     }
     Ok(())

@@ -169,16 +169,27 @@ fn a_node_that_has_lost_only_audit_records_says_so() {
     site.real.stop(1);
     let snapshot = Snapshot::of(&site.real, 1);
 
-    let copies = || files_below(&site.share.path().join("audit"));
-    let before = copies();
+    let share = site.share.path().to_owned();
+    let parts = || {
+        let files = files_below(&share).into_iter();
+        let is_part = |path: &PathBuf| path.extension().is_some_and(|it| it == "jsonl");
+        files.filter(is_part).count()
+    };
+    let before = parts();
     start(&mut site.real, 1);
-    wait_for("a further copy", || (copies() != before).then_some(()));
+
+    // The first may have only what the snapshot has too.
+    wait_for("two further parts", || {
+        site.run(&["key list"]);
+        (parts() >= before + 2).then_some(())
+    });
     site.real.stop(1);
     snapshot.put_back();
 
     start(&mut site.real, 1);
     wait_for("the node's fault", || {
-        let status = site.real.status()?.to_string();
+        let output = site.real.ward(&["cluster", "status"]);
+        let status = String::from_utf8_lossy(&output.stdout);
         status.contains("this node's log lacks").then_some(())
     });
 }

@@ -114,7 +114,7 @@ fn life_support_by_its_class_is_quiet_in_every_status() {
     kill_process(collector, Signal::CONT).unwrap();
 
     // What is declared of the device comes first.
-    json_of(&stack, "device edit mon-1 --criticality high --yes");
+    json_of(&stack, "device edit mon-1 --criticality diagnostic");
     until_check_prints(&stack, "good", "");
 }
 

@@ -295,10 +295,11 @@ async fn a_round_removes_only_some_parts() {
     let mut copier = node.copier();
     let first = node.audit.open_file().name;
     node.close_files(1).await;
-    for start in 0..=STEPS_PER_ROUND_MAX as u64 {
+    let bytes = fs::read(node.dir.path().join("audit").join(&first)).unwrap();
+    for (start, byte) in (0..=STEPS_PER_ROUND_MAX as u64).zip(bytes) {
         let file = first.clone();
         let end = start + 1;
-        write(&copy, &Part { file, start, end }.to_string(), b"x").unwrap();
+        write(&copy, &Part { file, start, end }.to_string(), &[byte]).unwrap();
     }
     for left in [1, 0] {
         let open = node.audit.open_file();
