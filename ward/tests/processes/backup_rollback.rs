@@ -186,7 +186,7 @@ fn a_node_that_has_lost_only_audit_records_says_so() {
     site.real.stop(1);
     snapshot.put_back();
 
-    start(&mut site.real, 1);
+    site.real.start(1, Path::new(WARD));
     wait_for("the node's fault", || {
         let output = site.real.ward(&["cluster", "status"]);
         let status = String::from_utf8_lossy(&output.stdout);
