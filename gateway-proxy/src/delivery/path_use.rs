@@ -25,8 +25,9 @@ pub(crate) struct PathUse {
     noted: [u64; 2],
     /// The bytes to the destination that belong to no message.
     filler: u64,
-    /// Only of HL7: when the first bytes were sent that have no answer yet.
-    unanswered_since: Option<Instant>,
+    first_sent_at: Option<Instant>,
+    /// Its source has closed the connection only after it had waited for an answer.
+    has_source_waited: bool,
 }
 
 impl PathUse {
@@ -40,7 +41,8 @@ impl PathUse {
             is_counted: false,
             noted: [0; 2],
             filler: 0,
-            unanswered_since: None,
+            first_sent_at: None,
+            has_source_waited: false,
         })
     }
 
@@ -97,10 +99,8 @@ impl PathUse {
                 flag.store(true, Ordering::Relaxed);
             }
         }
-        if received > self.noted[1] {
-            self.unanswered_since = None;
-        } else if self.route.protocol == Protocol::Hl7 {
-            self.unanswered_since.get_or_insert_with(monotonic);
+        if sent > 0 {
+            self.first_sent_at.get_or_insert_with(monotonic);
         }
         self.noted = [sent, received];
 
@@ -119,17 +119,20 @@ impl PathUse {
         self.route.state().evidence.has_better_path(self.path)
     }
 
-    /// The flow has ended cleanly in both directions.
-    pub(crate) fn finished(&self, now: Instant) {
-        // Its sender has given up, and may connect again sooner than a server counts as silent.
+    /// Whoever connected has sent its last byte.
+    pub(crate) fn closed_by_source(&mut self, now: Instant) {
         let has_waited = |since: Instant| now >= since + ANSWER_WAIT_MIN;
-        if self.unanswered_since.is_some_and(has_waited) {
-            return self.route.state().arrived(Some(self.path), now);
-        }
+        self.has_source_waited = self.first_sent_at.is_some_and(has_waited);
+    }
 
+    /// The flow has ended cleanly in both directions.
+    pub(crate) fn finished(&self) {
+        let now = monotonic();
         match self.noted {
             [0, _] => {}
             [_, 0] if self.route.protocol.awaits_answer() => self.dropped(Cause::UPSTREAM_CLOSED),
+            // It may connect again sooner than a server counts as silent.
+            [_, 0] if self.has_source_waited => self.route.state().arrived(Some(self.path), now),
             _ => self.route.state().finished(Some(self.path), now),
         }
     }

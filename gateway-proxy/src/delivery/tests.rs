@@ -193,10 +193,28 @@ fn a_silent_server_fails_also_if_its_device_gives_up_and_connects_again() {
         flow.accepted(true);
         flow.note_bytes(100, 0);
         route.tick(at(second));
-        flow.finished(at(second + 3));
+        flow.closed_by_source(at(second + 3));
+        flow.finished();
         route.tick(at(second + 3));
     }
     assert_eq!(route.report(at(30)).reason, "UPSTREAM_SILENT");
+}
+
+#[test]
+fn a_device_that_closes_at_once_awaits_no_answer_on_any_path() {
+    for path in [0, 1] {
+        let at = clock();
+        let (route, _) = answered_route(&at);
+
+        let mut flow = PathUse::new(&route, path);
+        flow.accepted(true);
+        flow.note_bytes(100, 0);
+        flow.closed_by_source(at(0));
+        flow.finished();
+
+        route.tick(at(6));
+        assert_eq!(route.report(at(30)).state, Delivering);
+    }
 }
 
 #[test]

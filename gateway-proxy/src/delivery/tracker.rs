@@ -271,7 +271,8 @@ impl RouteTracker {
     /// Evaluates the traffic since the last call. Called every second.
     pub(crate) fn tick(&self, now: Instant) {
         let mut state = self.state();
-        let mut has_device_sent = false;
+        let mut has_forwarded = false;
+        let mut has_answer = false;
 
         for (path, traffic) in self.traffic.iter().enumerate() {
             let [forwarded, answered] = traffic.take();
@@ -285,15 +286,18 @@ impl RouteTracker {
                 state.evidence.answered(path, now);
                 state.evidence.served(path);
             }
-            if self.protocol == Protocol::Hl7 {
-                state.answers.record(forwarded, answered, now);
-            }
-            has_device_sent |= if self.is_reverse() {
-                answered
-            } else {
-                forwarded
-            };
+            has_forwarded |= forwarded;
+            has_answer |= answered;
         }
+
+        if self.protocol == Protocol::Hl7 {
+            state.answers.record(has_forwarded, has_answer, now);
+        }
+        let has_device_sent = if self.is_reverse() {
+            has_answer
+        } else {
+            has_forwarded
+        };
 
         state.evidence.expire(now);
         if state.is_passive || state.evidence.is_contained() {

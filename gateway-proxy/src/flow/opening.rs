@@ -108,6 +108,15 @@ impl Flow<'_> {
         }
     }
 
+    /// Takes a short read of the local connection. An empty one is its end.
+    pub(super) fn note_short_read(&mut self, bytes: &[u8]) {
+        match (&mut self.path, bytes) {
+            (Some(path), []) => path.closed_by_source(sys::clock::monotonic()),
+            (Some(path), _) => path.note_short_read(bytes),
+            (None, _) => {}
+        }
+    }
+
     /// What the end of an accepted flow says about its route.
     pub(super) fn note_end(&mut self, ending: &FlowEnd) {
         self.note_bytes();
@@ -116,7 +125,7 @@ impl Flow<'_> {
         };
 
         match ending {
-            FlowEnd::Finished => path.finished(sys::clock::monotonic()),
+            FlowEnd::Finished => path.finished(),
             FlowEnd::Refused(_) => path.dropped(Cause::REFUSED_BY_RULES),
             FlowEnd::TunnelLost(_) => path.broken(),
             FlowEnd::LocalLost(_) => path.reset_by_source(),

@@ -196,8 +196,8 @@ impl Flow<'_> {
                 Poll::Ready(Ok(count)) => count,
             };
 
-            if let Some(path) = self.path.as_mut().filter(|_| count <= SHORT_READ_MAX) {
-                path.note_short_read(&buffer[FRAME_HEADER_BYTES..][..count]);
+            if count <= SHORT_READ_MAX {
+                self.note_short_read(&buffer[FRAME_HEADER_BYTES..][..count]);
             }
 
             let queued = if count == 0 {

@@ -33,11 +33,10 @@ pub(super) fn check(copy: &Target, names: &[String], dir: &Path) -> io::Result<(
     };
 
     // Old files may have been moved away from the node.
-    let pieces = decisive_pieces(names).into_iter();
-    for piece in pieces.filter(|it| it.file >= oldest.name) {
-        if !is_in_log(copy, &piece, dir)? {
-            return Err(io::Error::other(Diverged(copy.to_string())));
-        }
+    if let Some(piece) = newest_piece(names).filter(|it| it.file >= oldest.name)
+        && !is_in_log(copy, &piece, dir)?
+    {
+        return Err(io::Error::other(Diverged(copy.to_string())));
     }
     Ok(())
 }
@@ -49,30 +48,24 @@ struct Piece {
     start: u64,
 }
 
-/// The newest piece, since each record depends on all before it. Also parts that overlap, as those
-/// do that a process writes after it was reverted with its memory.
-fn decisive_pieces(names: &[String]) -> Vec<Piece> {
-    let of_part = |part: &Part| Piece {
-        name: part.to_string(),
-        file: part.file.clone(),
-        start: part.start,
-    };
-    let of_file = |name: &String| Piece {
-        name: name.clone(),
-        file: name.clone(),
-        start: 0,
-    };
+/// It suffices, since each record depends on all before it.
+fn newest_piece(names: &[String]) -> Option<Piece> {
+    let is_file = |name: &&String| first_sequence(Path::new(name)).is_some();
+    let last_file = names.iter().rfind(is_file);
 
-    let last_file = names
-        .iter()
-        .rfind(|it| first_sequence(Path::new(it)).is_some());
     let parts = Part::among(names).filter(|part| Some(&part.file) > last_file);
-    let parts: Vec<_> = parts.collect();
-
-    let overlaps = |pair: &&[Part]| pair[0].file == pair[1].file && pair[1].start < pair[0].end;
-    let overlapping = parts.windows(2).filter(overlaps).flatten().map(of_part);
-    let newest = parts.last().map(of_part).or(last_file.map(of_file));
-    overlapping.chain(newest).collect()
+    match parts.max_by_key(|part| (part.file.clone(), part.end)) {
+        Some(part) => Some(Piece {
+            name: part.to_string(),
+            file: part.file,
+            start: part.start,
+        }),
+        None => last_file.map(|name| Piece {
+            name: name.clone(),
+            file: name.clone(),
+            start: 0,
+        }),
+    }
 }
 
 /// One that has just expired shows nothing.

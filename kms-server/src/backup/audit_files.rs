@@ -27,7 +27,7 @@ use crate::audit::{self, AnchorsDocument, AuditFile, Expired, LineStamp, Part, f
 use crate::state::NodeId;
 
 /// Copies one node's log, round after round. A store charges for listings, and the folders grow for
-/// years: they are listed once an hour, when a file was closed or expires, and after a failure.
+/// years: its own is listed before a write, the others once an hour and when a file expires.
 pub(crate) struct AuditCopier {
     node: NodeId,
     audit_dir: PathBuf,
@@ -53,11 +53,13 @@ struct Progress {
 }
 
 impl Progress {
-    /// The copy may have been removed, or replaced by an older one.
-    fn is_in(&self, copy: &Target) -> bool {
-        self.last_part
-            .as_ref()
-            .is_some_and(|name| copy.read(name).is_ok())
+    /// The copy may have been removed, or replaced by an older one. It has more if this process
+    /// was reverted with its memory.
+    fn is_end_of(&self, copy: &Target) -> bool {
+        let names = copy.names().unwrap_or_default();
+        let is_later = |part: Part| (&part.file, part.end) > (&self.file.name, self.file.bytes);
+        let is_last = |name: &String| names.contains(name) && !Part::among(&names).any(is_later);
+        self.last_part.as_ref().is_some_and(is_last)
     }
 }
 
@@ -155,7 +157,7 @@ impl AuditCopier {
         let is_current = |progress: &Progress| {
             let file = &progress.file;
             let is_idle = file.bytes == open.bytes;
-            file.name == open.name && file.bytes > 0 && (is_idle || progress.is_in(own))
+            file.name == open.name && file.bytes > 0 && (is_idle || progress.is_end_of(own))
         };
         let mut progress = match self.progress.take().filter(is_current) {
             Some(progress) => progress,

@@ -149,31 +149,41 @@ impl Backup {
     }
 
     /// Refuses a backup that was saved after its nodes were put back, beside the files of the time
-    /// that they lost. Its index is higher, so only its `state` shows that.
+    /// that they lost, unless it was chosen by name. Returns whether it is such a one.
     pub(crate) fn check_history(
         &self,
         state: &Index,
         allow_older: bool,
-    ) -> Result<(), BackupError> {
+    ) -> Result<bool, BackupError> {
+        let Some(other) = self.of_lost_time(state) else {
+            return Ok(false);
+        };
         if allow_older && self.selection == Selection::File {
-            return Ok(());
+            return Ok(true);
         }
 
+        Err(BackupError::RolledBack {
+            chosen: self.path.clone(),
+            other: other.to_owned(),
+        })
+    }
+
+    /// The newest backup with changes that `state` lacks, although its index is not higher.
+    fn of_lost_time(&self, state: &Index) -> Option<&Path> {
         let own = self.last();
         let is_lost = |(_, full): &(&Path, &Header)| {
             let increment = self.folder.last_increment(full);
             let last = increment.as_ref().unwrap_or(full);
+
+            // The same state precedes its own announcement.
+            let is_same = (last.index, last.changes) == (own.index, own.changes);
             let seems_older = last.generation() == own.generation() && last.index <= own.index;
-            seems_older && Progress::of(last).is_ahead_of(state)
+            seems_older && !is_same && Progress::of(last).is_ahead_of(state)
         };
+
         let lost = self.others().filter(is_lost);
-        match lost.max_by_key(|(path, header)| self.folder.end(path, header).0) {
-            None => Ok(()),
-            Some((other, _)) => Err(BackupError::RolledBack {
-                chosen: self.path.clone(),
-                other: other.to_owned(),
-            }),
-        }
+        let newest = lost.max_by_key(|(path, header)| self.folder.end(path, header).0);
+        newest.map(|(path, _)| path)
     }
 
     /// The highest index of its cluster in the same folder, and the file that has it; none if this

@@ -57,8 +57,8 @@ pub enum BackupError {
         newer: PathBuf,
     },
     #[error(
-        "{chosen} was saved after its nodes were put back to an older copy, and lacks changes that \
-         {other} has: name the one of these files that you mean, with --allow-older"
+        "{chosen} seems to be from after its nodes were put back to an older copy, and to lack \
+         changes of {other}: name the one of these files that you mean, with --allow-older"
     )]
     RolledBack { chosen: PathBuf, other: PathBuf },
     /// An increment is damaged or missing.

@@ -97,8 +97,15 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
     let layout = Layout::new(&options.config.data_dir);
     let generation = check(options, &layout)?;
     let (opened, mut state) = backup.load(&options.secret)?;
-    backup.check_history(&state, options.allow_older)?;
-    let fork_indexes = fork_indexes(backup, &state);
+    let mut fork_indexes = fork_indexes(backup, &state);
+    if backup.check_history(&state, options.allow_older)? {
+        // The lost time has begun at some index after this one.
+        fork_indexes.push(
+            state
+                .announced_backup()
+                .max(backup.last().generation().first_index()),
+        );
+    }
 
     layout.create()?;
     let _lock = layout.acquire_lock()?;

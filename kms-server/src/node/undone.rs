@@ -81,6 +81,7 @@ impl Undone {
                     ..ReadLog::default()
                 },
                 following: None,
+                has_reached_backup: false,
             };
             if let Err(error) = reader.read() {
                 reader.log.problem = Some(sys::terminal::chain(&error));
@@ -106,16 +107,11 @@ struct LostIndexes<'a> {
 }
 
 impl LostIndexes<'_> {
-    fn contains(&self, line: &Line) -> bool {
-        let index = line.applied_index;
+    fn contains(&self, index: u64) -> bool {
         let follows = |fork: &u64| {
             index >= *fork && Generation::of_index(index) == Generation::of_index(*fork)
         };
-        let is_after_rollback = || {
-            Generation::of_index(index) == Generation::of_index(self.after_backup)
-                && parse_rfc3339(&line.time) > Some(self.after_ms)
-        };
-        index >= self.after_backup || self.after_forks.iter().any(follows) || is_after_rollback()
+        index >= self.after_backup || self.after_forks.iter().any(follows)
     }
 }
 
@@ -141,6 +137,8 @@ struct LogReader<'a> {
     log: ReadLog,
     /// The sequence of the earliest line that was read.
     following: Option<u64>,
+    /// A line from before the backup was read. An earlier one with a later date had a wrong clock.
+    has_reached_backup: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -206,10 +204,16 @@ impl LogReader<'_> {
             let call = (&line.time, &line.principal, &line.resource);
             texts.entry(call).or_default().push_str(&line.text);
         }
+        let late_from = self.first_after_backup(&lines);
+        let is_lost = |line: &&Line| {
+            let generation = Generation::of_index(line.applied_index);
+            let is_own = generation == Generation::of_index(self.lost.after_backup);
+            self.lost.contains(line.applied_index) || (is_own && line.seq >= late_from)
+        };
         let calls = lines
             .iter()
             .filter(|it| it.kind == "call" && it.applied_index > 0);
-        let (earlier, later): (Vec<_>, Vec<_>) = calls.partition(|it| !self.lost.contains(it));
+        let (later, earlier): (Vec<_>, Vec<_>) = calls.partition(is_lost);
         for line in later.iter().filter(|line| is_change(line)) {
             if self.changes.len() >= CHANGES_MAX {
                 return Err(io::Error::other("it has too many changes to list them all"));
@@ -226,6 +230,19 @@ impl LogReader<'_> {
             });
         }
         Ok((!earlier.is_empty(), !later.is_empty()))
+    }
+
+    /// The sequence from which the rest of the log is dated after the backup.
+    fn first_after_backup(&mut self, lines: &[Line]) -> u64 {
+        let mut first = u64::MAX;
+        for line in lines.iter().rev() {
+            self.has_reached_backup |= parse_rfc3339(&line.time) <= Some(self.lost.after_ms);
+            if self.has_reached_backup {
+                break;
+            }
+            first = line.seq;
+        }
+        first
     }
 }
 

@@ -67,7 +67,7 @@ fn all_nodes(nodes: &[NodeStatus], leader: Option<ClusterHealth>) -> Verdict {
     let addresses: Vec<_> = without_log.map(|node| node.api_address.as_str()).collect();
     if !addresses.is_empty() {
         let addresses = addresses.join(", ");
-        let cause = format!("the audit log is missing or another one at {addresses}");
+        let cause = format!("the audit log or its copy has a fault at {addresses}");
         return Status::bad(cause, "see the fault of that node").into();
     }
 

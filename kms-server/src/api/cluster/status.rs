@@ -119,7 +119,7 @@ fn redact(status: &mut GetClusterStatusResponse) {
         node.generation_status = None;
         node.data_folder = None;
         if let Some(fault) = &mut node.audit_log_fault {
-            let remedy = "run `ward store list` on its host";
+            let remedy = "run `ward cluster status` as an operator";
             *fault = Status::bad("its audit log has a fault", remedy).into();
         }
         node.backup_status = None;

@@ -218,7 +218,7 @@ async fn each_round_copies_the_new_lines_and_the_closed_file_replaces_its_parts(
         assert_eq!(parts(), count);
         assert_whole(dir.path());
     }
-    // A round lists nothing, so only the hourly one notices a missing part.
+    // Only the hourly round notices a missing part before the last.
     copy.remove(&copy.names().unwrap()[1]).unwrap();
     round();
     assert_eq!(parts(), 2);
@@ -268,6 +268,32 @@ async fn a_log_that_was_put_back_adds_nothing_to_its_copy() {
     fs::rename(dir.path().join("audit/node-1"), dir.path().join("kept")).unwrap();
     node.upload(&target, 0);
     assert_eq!(node.verify(&target), (3, vec![]));
+}
+
+#[tokio::test]
+async fn a_process_that_was_reverted_with_its_memory_adds_nothing_either() {
+    let node = Node::new(1);
+    let (_dir, target) = folder();
+    let copy = node.copy(&target);
+    let mut copier = node.copier();
+    let mut round = async || {
+        let record = AuditRecord::new(sys::clock::wall_ms(), "me", "ReadSecret", "secret/a");
+        node.audit.record(record).await.unwrap();
+        copier.upload(&target, &node.audit.open_file(), &|_| false)
+    };
+    round().await.unwrap();
+
+    let AuditFile { name, bytes } = node.audit.open_file();
+    let lost = Part {
+        file: name,
+        start: bytes,
+        end: bytes + 4,
+    };
+    write(&copy, &lost.to_string(), b"lost").unwrap();
+
+    let names = copy.names().unwrap();
+    assert!(Diverged::within(&round().await.unwrap_err()).is_some());
+    assert_eq!(copy.names().unwrap(), names);
 }
 
 #[tokio::test]

@@ -61,11 +61,14 @@ fn only_changes_that_succeeded_after_the_backup_are_listed_once() {
 #[test]
 fn a_change_after_a_rollback_is_listed_although_its_index_is_lower() {
     let mut lines = [
-        call(1, "RotateKey", "allowed", 5),
-        call(2, "RevokeIdentity", "allowed", 6),
+        call(1, "ReleaseDevice", "allowed", 4),
+        call(2, "RotateKey", "allowed", 5),
+        call(3, "RevokeIdentity", "allowed", 6),
     ];
-    lines[0]["time"] = json!("2020-01-01T11:00:00.000Z");
-    lines[1]["time"] = json!("2020-01-01T13:00:00.000Z");
+    // The first has a wrong clock.
+    for (line, hour) in lines.iter_mut().zip([23, 11, 13]) {
+        line["time"] = json!(format!("2020-01-01T{hour}:00:00.000Z"));
+    }
 
     let undone = read(&[&lines]);
     let listed: Vec<_> = undone.changes.iter().map(|it| &it.action).collect();
