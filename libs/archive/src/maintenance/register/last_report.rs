@@ -43,7 +43,7 @@ impl LastReport {
 
         let line = format!("{:020} {:020}\n", self.number, self.checked_ms);
         file.write_all_at(line.as_bytes(), 0)?;
-        file.sync_data()
+        sys::durable::sync_data(&file)
     }
 }
 
