@@ -56,12 +56,11 @@ impl History {
 
     /// Whether a file that has failed with `error` may be this cluster's, and readable later.
     fn must_wait_for(&self, name: &str, error: &io::Error) -> bool {
-        match error.kind() {
-            io::ErrorKind::NotFound | io::ErrorKind::IsADirectory => false,
-            // Another cluster's files may belong to another user.
-            io::ErrorKind::PermissionDenied => self.continues_listed(name),
-            _ => true,
+        // Another cluster's files may belong to another user.
+        if error.kind() == io::ErrorKind::PermissionDenied {
+            return self.continues_listed(name);
         }
+        ![io::ErrorKind::NotFound, io::ErrorKind::IsADirectory].contains(&error.kind())
     }
 
     /// Whether `name` is an increment of a listed backup, and so a file of this cluster.
