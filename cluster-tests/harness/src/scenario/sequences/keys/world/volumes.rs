@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
@@ -44,7 +45,13 @@ impl Volumes {
     /// One that hangs answers again.
     pub(super) fn mount(&mut self, volume: Volume) {
         if let Some(share) = self.mounted.get(&volume) {
-            return share.resume();
+            share.resume();
+
+            // Otherwise a server that has ended would count as a fault of Ward.
+            let device_of = |path: &Path| fs::metadata(path).expect("a folder").dev();
+            let is_mounted = device_of(&self.mount_point(volume)) != device_of(&self.dir);
+            assert!(is_mounted, "the server of the {volume} share has ended");
+            return;
         }
 
         create_private_folder(&self.mount_point(volume));
