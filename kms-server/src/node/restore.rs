@@ -97,15 +97,7 @@ fn restore_blocking(options: &RestoreOptions) -> Result<Restored, NodeError> {
     let layout = Layout::new(&options.config.data_dir);
     let generation = check(options, &layout)?;
     let (opened, mut state) = backup.load(&options.secret)?;
-    let mut fork_indexes = fork_indexes(backup, &state);
-    if backup.check_history(&state, options.allow_older)? {
-        // The lost time has begun at some index after this one.
-        fork_indexes.push(
-            state
-                .announced_backup()
-                .max(backup.last().generation().first_index()),
-        );
-    }
+    let fork_indexes = lost_indexes(options, &state)?;
 
     layout.create()?;
     let _lock = layout.acquire_lock()?;
@@ -203,6 +195,19 @@ fn changes_found(backup: &Backup) -> u64 {
     let branches = backup.branches();
     let changes = branches.iter().map(|branch| branch.last.changes);
     changes.max().unwrap_or_default()
+}
+
+/// Where the histories begin whose changes `state` lacks, besides the end of the backup.
+fn lost_indexes(options: &RestoreOptions, state: &Index) -> Result<Vec<u64>, BackupError> {
+    let backup = &options.backup;
+    let mut indexes = fork_indexes(backup, state);
+
+    if backup.check_history(state, options.allow_older)? {
+        // The time that a rollback has lost began at some index after this one.
+        let first = backup.last().generation().first_index();
+        indexes.push(state.announced_backup().max(first));
+    }
+    Ok(indexes)
 }
 
 /// A restore lists the backup that it took as verified, and the others in the folder as not. So
