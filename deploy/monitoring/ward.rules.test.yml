@@ -274,18 +274,22 @@ tests:
           - {labels: '{alertname="WardSiemRecordsMissing",instance="bad"}', value: 1}
 
   # The first increment of a counter fires; a counter that returns after failed scrapes does not.
+  # A gap that no scrape has seen fires after the restart.
   - interval: 1m
     input_series:
       - {series: 'ward_firewall_gaps_total{instance="away"}', values: 1+0x10 stale _x13 2+0x10}
       - {series: 'ward_firewall_gaps_total{instance="returned"}', values: 1+0x10 stale _x13 1+0x10}
       - {series: 'ward_archive_gaps_total{instance="first"}', values: _x25 1+0x10}
       - {series: 'ward_archive_gaps_total{instance="returned"}', values: 1+0x10 stale _x13 1+0x10}
+      - {series: 'ward_archive_recent_gap{instance="first"}', values: 0+0x24 1+0x9 0}
+      - {series: 'ward_archive_recent_gap{instance="restarted"}', values: 0+0x10 stale _x13 1+0x9 0}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="WardFirewallGap",instance="away"}', value: 1}
           - {labels: '{alertname="WardArchiveGap",instance="first"}', value: 1}
+          - {labels: '{alertname="WardArchiveGap",instance="restarted"}', value: 1}
       - expr: ALERTS
         eval_time: 36m
         exp_samples: []

@@ -344,6 +344,7 @@ groups:
           increase(ward_archive_gaps_total[10m]) > 0
           or (ward_archive_gaps_total > 0
             unless last_over_time(ward_archive_gaps_total[1h] offset 10m))
+          or ignoring (cause) ward_archive_recent_gap == 1
         labels: {severity: warning}
         annotations:
           summary: "Something was forwarded and not archived; `ward archive gaps` lists it."

@@ -18,6 +18,7 @@ mod lifecycle;
 mod listeners;
 mod lock;
 pub(crate) mod pages;
+mod recent_gap;
 mod reload;
 mod session_files;
 mod successor;

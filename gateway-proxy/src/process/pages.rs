@@ -85,6 +85,8 @@ fn page(recorder: &PrometheusHandle, health: &Health) -> String {
             .absolute(total);
     }
 
+    metrics::gauge!("ward_archive_recent_gap").set(u8::from(super::recent_gap::is_recent()));
+
     let mut processes = vec![("gateway", ProgramReport::own())];
     processes.extend(health.rules_program().map(|program| ("rules", program)));
 

@@ -52,7 +52,7 @@ use super::cluster_routes::{
 };
 use super::containment_sync::ContainmentSync;
 use super::draining::DrainingProcesses;
-use super::{internal, lease_ahead, spawn_owned};
+use super::{internal, lease_ahead, recent_gap, spawn_owned};
 use crate::admission::DeviceTable;
 use crate::config::{Config, CoreConfig, ReverseListener, RoleConfig};
 use crate::core::{CoreContext, UntracedRuns};
@@ -432,6 +432,7 @@ impl ControlPlane {
         let jobs = self.jobs;
         let archive = self.archive;
         let adopted = self.adopted.into_iter().map(|it| it.writer);
+        let state_dir = self.archive_settings.and_then(|it| it.state_dir);
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
                 // Before the writer: they work in the folder that it has locked.
@@ -444,6 +445,7 @@ impl ControlPlane {
                     writers.iter().for_each(ArchiveWriter::retain_lock);
                 }
                 writers.into_iter().for_each(ArchiveWriter::stop);
+                state_dir.inspect(|dir| recent_gap::save(dir));
             };
             let stopped = tokio::task::spawn_blocking(stop).await;
             if let Err(error) = stopped {
@@ -575,7 +577,11 @@ fn start_archive(
     }
 
     let keys = Arc::new(KmsDataKeys::start(client.clone()));
-    let started = ArchiveWriter::start_with(settings, keys.clone(), reporting::archive_gap);
+    recent_gap::load(&config.state_dir);
+    let started = ArchiveWriter::start_with(settings, keys.clone(), |device, cause, bytes| {
+        recent_gap::note();
+        reporting::archive_gap(device, cause, bytes);
+    });
     let started = started.map_err(|error| {
         let reason = match &error {
             writer::StartError::Locked(_) => Reason::Locked,
