@@ -13,9 +13,19 @@ pub(crate) struct Declaration {
 
 impl Declaration {
     pub(crate) fn of(msh: &[u8]) -> Self {
+        Self::with_field(msh, field(msh, Scheme::Bytes, 18))
+    }
+
+    /// As [`of`](Self::of), for a caller that has found MSH-18 by single bytes.
+    pub(super) fn with_field(msh: &[u8], by_bytes: &[u8]) -> Self {
         let by = |scheme| {
+            let name = if scheme == Scheme::Bytes {
+                by_bytes
+            } else {
+                field(msh, scheme, 18)
+            };
             let repetition = msh.get(5).copied().unwrap_or(b'~');
-            let charset = Charset::declared(field(msh, scheme, 18), repetition);
+            let charset = Charset::declared(name, repetition);
             Self { charset, scheme }
         };
         if msh.iter().all(|byte| (b' '..=b'~').contains(byte)) {

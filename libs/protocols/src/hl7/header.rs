@@ -28,7 +28,7 @@ pub(super) struct Header {
 #[derive(Default)]
 pub(super) struct Fields<'a> {
     commit_block: Option<&'static str>,
-    msh: Option<[&'a [u8]; 16]>,
+    msh: Option<[&'a [u8]; 19]>,
     msa: Option<[&'a [u8]; 3]>,
     charset: Charset,
     /// Receivers can find two kinds of message in it.
@@ -79,17 +79,26 @@ impl Header {
         }
     }
 
-    pub(super) fn end(&mut self) {
+    /// The message has ended: labels it unless that was done, and returns its fields.
+    pub(super) fn end(&mut self, notes: &mut FramerState) -> Fields<'_> {
         self.whole = true;
+
+        let fields = self.fields();
+        if !notes.label_known {
+            self.label(&fields, notes);
+        }
+        fields
     }
 
     /// Labels the kind of message once that is known.
     pub(super) fn describe(&self, notes: &mut FramerState) {
-        if !self.whole || notes.label_known {
-            return;
+        if self.whole && !notes.label_known {
+            self.label(&self.fields(), notes);
         }
+    }
+
+    fn label(&self, fields: &Fields<'_>, notes: &mut FramerState) {
         notes.label_known = true;
-        let fields = self.fields();
         if let Some(kind) = fields.kind() {
             notes.label.set(reserved::MESSAGE, kind);
         }
@@ -152,10 +161,15 @@ impl<'a> Fields<'a> {
             match segment.first_chunk() {
                 Some(b"MSH") if msh.is_none() => {
                     separator = segment.get(3).copied();
-                    let declared = Declaration::of(segment);
-                    (charset, is_ambiguous) = (declared.charset, declared.is_ambiguous(segment));
                     // Its first field is the separator itself.
-                    msh = Some(split(segment, declared.scheme, separator, 1));
+                    let mut fields = split(segment, Scheme::Bytes, separator, 1);
+                    let declared = Declaration::with_field(segment, fields[18]);
+                    if declared.scheme != Scheme::Bytes {
+                        fields = split(segment, declared.scheme, separator, 1);
+                    }
+
+                    (charset, is_ambiguous) = (declared.charset, declared.is_ambiguous(segment));
+                    msh = Some(fields);
                 }
                 Some(b"MSA") => msa = Some(split(segment, charset.scheme(), separator, 0)),
                 _ => {}
@@ -211,7 +225,7 @@ impl Fields<'_> {
         let mut components = self.components(9).filter(|_| !self.is_ambiguous)?;
         let kind = short(components.next()?)?;
         Some(match components.next().and_then(event) {
-            Some(event) => format!("{kind}^{event}"),
+            Some(event) => [kind, "^", event].concat(),
             None => kind.to_owned(),
         })
     }

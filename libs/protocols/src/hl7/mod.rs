@@ -314,16 +314,19 @@ impl Hl7 {
         };
         notes.anomalies.framing += text as u32;
         let mark = memchr2(SB, EB, &bytes[text..]).map(|at| text + at);
-        self.read_header(&bytes[..mark.unwrap_or(bytes.len())], notes);
-        match mark {
-            None => FramerStep::On(bytes.len()),
-            Some(at) if bytes[at] == EB => {
-                self.state = State::BlockEnd;
-                self.message_ended(notes);
-                FramerStep::On(at + 1)
-            }
-            Some(at) => FramerStep::On(at),
+        let content = &bytes[..mark.unwrap_or(bytes.len())];
+        if bytes.get(content.len()) != Some(&EB) {
+            self.read_header(content, notes);
+            return FramerStep::On(content.len());
         }
+
+        // Most messages come in one piece, and their header is then parsed only at their end.
+        if let Some(header) = &mut self.header {
+            header.take(content);
+        }
+        self.state = State::BlockEnd;
+        self.message_ended(notes);
+        FramerStep::On(content.len() + 1)
     }
 
     fn block_end(&mut self, bytes: &[u8], notes: &mut FramerState) -> FramerStep {
@@ -367,9 +370,7 @@ impl Hl7 {
         let Some(mut header) = self.header.take() else {
             return;
         };
-        header.end();
-        header.describe(notes);
-        let fields = header.fields();
+        let fields = header.end(notes);
         if let Some(answer) = fields.answers()
             && !self.peer_pending.borrow_mut().answer(answer)
         {
