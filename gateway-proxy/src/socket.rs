@@ -17,6 +17,7 @@ pub use local::{LocalConnection, LocalOptions, LocalStream};
 use net::segment_size;
 use rustix::net::{RecvFlags, SendFlags, Shutdown};
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
+use sys::tcp::Received;
 use tokio::io::Interest;
 use tokio::net::{TcpSocket, TcpStream};
 pub use transparent::check as check_transparent;
@@ -192,14 +193,14 @@ pub fn poll_receive_vectored(
     let mut is_urgent = false;
     let mut read = || {
         is_urgent = marks && sys::tcp::is_at_mark(tcp);
-        let count = match &mut *buffers {
-            [first, ..] if is_urgent => rustix::io::read(tcp, &mut first[..1])?,
-            // Cheaper: it does not pass the kernel's layer for files.
-            [only] => rustix::net::recv(tcp, &mut **only, RecvFlags::empty())?.1,
-            _ => rustix::io::readv(tcp, buffers)?,
-        };
-        let has_more = is_urgent || (count < capacity && sys::tcp::is_at_mark(tcp));
-        Ok((count, has_more))
+        if is_urgent && let Some(first) = buffers.first_mut() {
+            return Ok((rustix::io::read(tcp, &mut first[..1])?, true));
+        }
+
+        // A listener that an older release has handed over does not report the rest.
+        let Received { count, has_more } = sys::tcp::receive(tcp, buffers)?;
+        let is_at_mark = || count < capacity && sys::tcp::is_at_mark(tcp);
+        Ok((count, has_more.unwrap_or_else(is_at_mark)))
     };
     let count = ready!(poll_read_some(tcp, context, capacity, mode, &mut read))?;
     Poll::Ready(Ok((count, is_urgent)))
@@ -380,6 +381,8 @@ pub(crate) fn set_options(socket: &SockRef<'_>, kind: SocketKind) -> io::Result<
             socket.set_tcp_keepalive(&keepalive(LOCAL_USER_TIMEOUT))?;
             // Otherwise the kernel takes a byte out of the stream that is marked as urgent.
             socket.set_out_of_band_inline(true)?;
+            // Without it, each read takes a second system call.
+            sys::tcp::report_unread(&**socket).unwrap_or_default();
             socket.set_linger(Some(Duration::ZERO))
         }
     }

@@ -2,10 +2,12 @@
 //! so that the gateway knows whether it is dead or only slow; and a port that is chosen when it
 //! connects.
 
-use std::io;
+use std::io::{self, IoSliceMut};
 use std::mem::{MaybeUninit, size_of};
 use std::os::fd::{AsFd, AsRawFd};
 use std::time::Duration;
+
+use rustix::io::Errno;
 
 /// How far the peer has taken what was sent to it (`TCP_INFO` of tcp(7)).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,6 +86,58 @@ pub fn is_at_mark(socket: impl AsFd) -> bool {
     // SAFETY: the descriptor is borrowed for the call; the kernel writes one int.
     let result = unsafe { libc::ioctl(socket.as_fd().as_raw_fd(), SIOCATMARK, &raw mut is_there) };
     result == 0 && is_there != 0
+}
+
+/// Has each [`receive`] also say whether more is unread (`TCP_INQ`). Accepted sockets inherit it.
+///
+/// # Errors
+/// The kernel is older than Linux 4.18, or it is no TCP socket.
+pub fn report_unread(socket: impl AsFd) -> io::Result<()> {
+    set_option(socket, libc::IPPROTO_TCP, libc::TCP_INQ, 1)
+}
+
+/// What one call has read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Received {
+    /// 0 at the end of the stream.
+    pub count: usize,
+    /// Whether more bytes or the end can be read at once; `None` without [`report_unread`].
+    pub has_more: Option<bool>,
+}
+
+/// Reads into these buffers, in order.
+///
+/// # Errors
+/// What the kernel answers.
+pub fn receive(socket: impl AsFd, buffers: &mut [IoSliceMut<'_>]) -> rustix::io::Result<Received> {
+    /// The only control message that such a socket has.
+    #[repr(C)]
+    struct Unread {
+        header: libc::cmsghdr,
+        bytes: libc::c_int,
+    }
+
+    #[expect(unsafe_code, reason = "no safe crate reads TCP_INQ")]
+    // SAFETY: both structures have only numbers and pointers, for which zero is valid.
+    let (mut message, mut unread): (libc::msghdr, Unread) = unsafe { std::mem::zeroed() };
+    message.msg_iov = buffers.as_mut_ptr().cast();
+    message.msg_iovlen = buffers.len() as _;
+    message.msg_control = (&raw mut unread).cast();
+    message.msg_controllen = size_of::<Unread>() as _;
+
+    #[expect(unsafe_code, reason = "no safe crate reads TCP_INQ")]
+    // SAFETY: `IoSliceMut` has the layout of `iovec`. The kernel writes only into those buffers and
+    // `unread`, within their lengths, and all outlive the call.
+    let result = unsafe { libc::recvmsg(socket.as_fd().as_raw_fd(), &raw mut message, 0) };
+    let Ok(count) = usize::try_from(result) else {
+        let errno = io::Error::last_os_error().raw_os_error();
+        return Err(Errno::from_raw_os_error(errno.unwrap_or(libc::EIO)));
+    };
+
+    let is_reported = unread.header.cmsg_level == libc::IPPROTO_TCP
+        && unread.header.cmsg_type == libc::TCP_CM_INQ;
+    let has_more = is_reported.then_some(unread.bytes > 0);
+    Ok(Received { count, has_more })
 }
 
 /// Defers the choice of the port for a socket that is bound to an address and port 0 until it
@@ -189,6 +243,30 @@ mod tests {
             "{progress:?}"
         );
         assert!(progress.waiting, "the peer's window is closed");
+    }
+
+    #[test]
+    fn a_read_that_ends_before_an_urgent_byte_says_that_there_is_more() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        report_unread(&listener).unwrap();
+        rustix::net::sockopt::set_socket_oobinline(&listener, true).unwrap();
+        let mut sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let (mut receiver, _) = listener.accept().unwrap();
+        let read = |socket: &TcpStream| {
+            let received = receive(socket, &mut [IoSliceMut::new(&mut [0; 9])]).unwrap();
+            (received.count, received.has_more)
+        };
+
+        sender.write_all(b"abc").unwrap();
+        rustix::net::send(&sender, b"!", rustix::net::SendFlags::OOB).unwrap();
+        testkit::wait::until("all has arrived", || {
+            (rustix::io::ioctl_fionread(&receiver) == Ok(4)).then_some(())
+        });
+        assert_eq!(read(&receiver), (3, Some(true)));
+        assert_eq!(read(&receiver), (1, Some(false)));
+
+        receiver.write_all(b"ok").unwrap();
+        assert_eq!(read(&sender), (2, None));
     }
 
     #[test]
