@@ -70,6 +70,9 @@ pub const CONTROL_BODY_BYTES_MAX: usize = 1024;
 /// Ciphertext read from a tunnel at once: the buffer under rustls.
 pub const TUNNEL_READ_BYTES: usize = 64 * 1024;
 
+/// The same for a large transfer. With the rest of an earlier record it fills a buffer of 256 KiB.
+pub const BULK_READ_BYTES: usize = 239 * 1024;
+
 /// The sizes a pump's reads grow through while its peer keeps filling them.
 pub const READ_SIZES: [usize; 4] = [4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024];
 
@@ -134,11 +137,8 @@ pub const FLOW_PING_INTERVAL: Duration = Duration::from_secs(3);
 /// associations.
 pub const UNDECIDED_BYTES_MAX: usize = 64 * 1024;
 
-/// Emptied buffers a data thread keeps for its next flow.
-pub const SPARE_BUFFERS_MAX: usize = 8;
-
-/// Largest buffer that is reused; larger ones are freed.
-pub const SPARE_BUFFER_BYTES_MAX: usize = 512 * 1024;
+/// How often the memory is wiped that flows have used. No payload outlasts two such periods.
+pub const WIPE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads and writes a flow may do before the others of its thread have their turn.
 pub const POLL_STEPS_MAX: usize = 8;

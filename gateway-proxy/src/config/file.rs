@@ -475,6 +475,8 @@ pub struct Archive {
     pub segment_mib: Option<u64>,
     /// The age at which it is closed, 1 to 10080; default 60.
     pub segment_minutes: Option<u64>,
+    /// Writes large transfers past the page cache, where the file system can; default true.
+    pub direct_io: Option<bool>,
     /// Size limit of the whole archive. Set it below the size of the disk.
     pub capacity_gib: Option<u64>,
     /// Days that an object is kept at least. Without it nothing is deleted.
@@ -581,6 +583,7 @@ impl Archive {
             dir,
             segment_mib: None,
             segment_minutes: None,
+            direct_io: None,
             capacity_gib: None,
             retention_days: None,
             fail_mode: None,

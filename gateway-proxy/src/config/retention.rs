@@ -33,6 +33,7 @@ pub(super) fn archive(
     if let Some(minutes) = within("segment_minutes", written.segment_minutes, &SEGMENT_MINUTES)? {
         settings.segment_age = Duration::from_secs(minutes * 60);
     }
+    settings.direct_io = written.direct_io.unwrap_or(settings.direct_io);
     settings.rules = rules(written)?;
     settings.sign_with = written.sign_with.clone();
     if written.sign_with.as_ref().is_some_and(String::is_empty) {

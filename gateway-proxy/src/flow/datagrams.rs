@@ -9,11 +9,12 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use archive::tap::{FlowTaps, Tap};
+use sys::buffer::Buffer;
 
 use super::rare_events::{PendingSince, RareEvents, Timer};
 use super::{EarlyEnd, FlowEnd, FlowParts, FlowResult, LocalSide, OpenOptions};
 use crate::admission::FlowGuard;
-use crate::buffers::{self, Buffer};
+use crate::buffers;
 use crate::delivery::PathUse;
 use crate::limits::{
     CORE_TIMEOUT, DATA_BYTES_MAX, FRAME_HEADER_BYTES, POLL_STEPS_MAX, UDP_PEER_TIMEOUT,

@@ -84,6 +84,10 @@ impl Flow<'_> {
 }
 
 impl Classifier {
+    pub(super) fn is_bulk(&self) -> bool {
+        self.kind == Some(ThreadKind::Bulk)
+    }
+
     /// Takes the flow's total of bytes after a turn. Returns the kind, if that has changed.
     #[inline]
     fn after_turn(

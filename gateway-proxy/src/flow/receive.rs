@@ -6,7 +6,7 @@ use archive::tap::Tap;
 
 use super::rare_events::Timer;
 use super::{CopyState, Flow, FlowEnd};
-use crate::limits::{ACK_DELAY, POLL_STEPS_MAX, TUNNEL_READ_BYTES, TURN_BYTES};
+use crate::limits::{ACK_DELAY, BULK_READ_BYTES, POLL_STEPS_MAX, TUNNEL_READ_BYTES, TURN_BYTES};
 use crate::memory::MemoryReservation;
 use crate::socket::ReadMode;
 use crate::tunnel::frame::ControlFrame;
@@ -126,7 +126,8 @@ impl Flow<'_> {
                 return Ok(CopyState::Waits);
             }
 
-            match self.tunnel.poll_fill(context, mode) {
+            let bytes_max = self.tunnel_read_bytes();
+            match self.tunnel.poll_fill_up_to(context, mode, bytes_max) {
                 Poll::Pending => return Ok(CopyState::Waits),
                 Poll::Ready(Err(error)) => return Err(FlowEnd::TunnelLost(error)),
                 Poll::Ready(Ok(())) => {}
@@ -177,6 +178,15 @@ impl Flow<'_> {
             self.outbound.replay.disable();
         }
         !self.inbound.is_paused
+    }
+
+    /// A large transfer reads more at once, as long as memory is not short.
+    fn tunnel_read_bytes(&self) -> usize {
+        if self.classifier.is_bulk() && self.inbound.memory.available() >= BULK_READ_BYTES {
+            BULK_READ_BYTES
+        } else {
+            TUNNEL_READ_BYTES
+        }
     }
 
     /// Whether there is space for one more read of the tunnel to wait for the local connection.
@@ -292,9 +302,13 @@ impl Flow<'_> {
                         flow.urgent = None;
                     }
 
-                    self.inbound.tap.record(&flow.data.filled()[..count]);
                     self.inbound.delivered += count as u64;
-                    flow.data.consume(count);
+                    if count == flow.data.len() {
+                        self.inbound.tap.record_buffer(&mut flow.data);
+                    } else {
+                        self.inbound.tap.record(&flow.data.filled()[..count]);
+                        flow.data.consume(count);
+                    }
                 }
             }
         }

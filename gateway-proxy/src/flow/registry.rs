@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use archive::tap::{Direction, FlowInfo, FlowTaps, PollReadable, Tap};
 use common::ids::GatewayId;
+use sys::buffer::Buffer;
 use sys::log::Line;
 
 use crate::admission::DenyReason;
@@ -287,6 +288,21 @@ struct CountingTap {
     unlogged: Option<Arc<RegistryEntry>>,
 }
 
+impl CountingTap {
+    fn count(&mut self, bytes: &[u8]) {
+        if let Some(live) = self.unlogged.take() {
+            live.log_opened();
+        }
+        let counter = self.counters.of(self.direction);
+        // Only this tap writes it, so it needs no atomic addition.
+        let total = counter.load(Ordering::Relaxed) + bytes.len() as u64;
+        counter.store(total, Ordering::Relaxed);
+
+        self.sampler
+            .take_if(|sampler| !sampler.read(&self.counters, self.direction, bytes));
+    }
+}
+
 impl Tap for CountingTap {
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<()> {
         self.tap.poll_ready(context)
@@ -301,16 +317,13 @@ impl Tap for CountingTap {
     }
 
     fn record(&mut self, bytes: &[u8]) {
-        if let Some(live) = self.unlogged.take() {
-            live.log_opened();
-        }
-        let counter = self.counters.of(self.direction);
-        // Only this tap writes it, so it needs no atomic addition.
-        let total = counter.load(Ordering::Relaxed) + bytes.len() as u64;
-        counter.store(total, Ordering::Relaxed);
+        self.count(bytes);
         self.tap.record(bytes);
-        self.sampler
-            .take_if(|sampler| !sampler.read(&self.counters, self.direction, bytes));
+    }
+
+    fn record_buffer(&mut self, buffer: &mut Buffer) {
+        self.count(buffer.filled());
+        self.tap.record_buffer(buffer);
     }
 
     fn accepted(&mut self) {

@@ -4,6 +4,8 @@
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
+use sys::buffer::Buffer;
+
 use crate::limits::DATA_BYTES_MAX;
 
 #[derive(Debug)]
@@ -11,7 +13,11 @@ pub(super) struct ReplayBuffer {
     /// The most that is on its way, and buffered. With 0 nothing is buffered, and TCP's flow
     /// control decides.
     bytes_max: usize,
-    unacknowledged: VecDeque<u8>,
+    /// What is buffered, oldest first. No byte is moved once it is in a block.
+    full_blocks: VecDeque<Buffer>,
+    last_block: Buffer,
+    /// The bytes in all blocks.
+    held: usize,
     /// All bytes of the stream so far.
     sent: u64,
     /// Those of them that the peer has delivered, as far as it has reported.
@@ -29,7 +35,9 @@ impl ReplayBuffer {
     pub(super) fn new(bytes_max: usize) -> Self {
         Self {
             bytes_max,
-            unacknowledged: VecDeque::new(),
+            full_blocks: VecDeque::new(),
+            last_block: Buffer::default(),
+            held: 0,
             sent: 0,
             delivered: 0,
             is_disabled: false,
@@ -56,30 +64,30 @@ impl ReplayBuffer {
         }
     }
 
-    /// Makes room for all blocks of one read. Growing block by block would copy and wipe the first
-    /// ones again and again.
-    pub(super) fn reserve(&mut self, bytes: usize) {
-        if self.is_buffering() {
-            self.unacknowledged.reserve(bytes);
-        }
-    }
-
     /// These bytes are sent next.
     pub(super) fn push(&mut self, bytes: &[u8]) {
         self.sent += bytes.len() as u64;
-        if self.is_buffering() {
-            self.unacknowledged.extend(bytes);
+        if !self.is_buffering() {
+            return;
         }
+
+        let (fitting, rest) = bytes.split_at(bytes.len().min(self.last_block.free_bytes()));
+        self.last_block.push(fitting);
+        if !rest.is_empty() {
+            self.begin_block(rest.len());
+            self.last_block.push(rest);
+        }
+        self.held += bytes.len();
     }
 
     pub(super) fn held(&self) -> usize {
-        self.unacknowledged.len()
+        self.held
     }
 
     /// There is no memory: buffers nothing until the peer has delivered everything.
     pub(super) fn disable(&mut self) {
         self.is_disabled = true;
-        self.forget();
+        self.discard(self.held);
     }
 
     /// The peer has delivered the stream up to here.
@@ -90,17 +98,12 @@ impl ReplayBuffer {
         if !(self.delivered..=self.sent).contains(&offset) {
             return Err(InvalidOffset);
         }
-        if !self.unacknowledged.is_empty() {
-            self.unacknowledged
-                .drain(..(offset - self.delivered) as usize);
+        if self.held > 0 {
+            self.discard((offset - self.delivered) as usize);
         }
         self.delivered = offset;
         if offset == self.sent {
             self.is_disabled = false;
-        }
-        if self.unacknowledged.is_empty() {
-            // The memory goes, and with it what was in it.
-            self.forget();
         }
         Ok(())
     }
@@ -108,7 +111,7 @@ impl ReplayBuffer {
     /// Offsets at which the stream can be resumed: the peer may have delivered up to any of them,
     /// and the rest is buffered.
     pub(super) fn resumable(&self) -> RangeInclusive<u64> {
-        self.sent - self.unacknowledged.len() as u64..=self.sent
+        self.sent - self.held as u64..=self.sent
     }
 
     /// Whether everything is buffered that the peer may not have delivered.
@@ -124,21 +127,43 @@ impl ReplayBuffer {
 
     /// What is buffered, in pieces that fit a DATA frame.
     pub(super) fn unacknowledged(&self) -> impl Iterator<Item = &[u8]> {
-        let (front, back) = self.unacknowledged.as_slices();
-        let pieces = front.chunks(DATA_BYTES_MAX);
-        pieces.chain(back.chunks(DATA_BYTES_MAX))
+        let blocks = self.full_blocks.iter().chain([&self.last_block]);
+        blocks.flat_map(|block| block.filled().chunks(DATA_BYTES_MAX))
     }
 
     fn is_buffering(&self) -> bool {
         self.bytes_max > 0 && !self.is_disabled
     }
 
-    fn forget(&mut self) {
-        if self.unacknowledged.capacity() > 0 {
-            self.unacknowledged = VecDeque::new();
+    /// Blocks grow with what is held, so that there are few, and at most half of them is unused.
+    fn begin_block(&mut self, bytes_min: usize) {
+        let full = std::mem::take(&mut self.last_block);
+        if !full.is_empty() {
+            self.full_blocks.push_back(full);
+        }
+
+        let bytes = (self.held / 2).min(BLOCK_BYTES_MAX).max(bytes_min);
+        self.last_block.spare_capacity(bytes);
+    }
+
+    /// Removes the oldest bytes, and gives their memory back.
+    fn discard(&mut self, mut bytes: usize) {
+        self.held -= bytes;
+        while let Some(block) = self.full_blocks.pop_front_if(|block| block.len() <= bytes) {
+            bytes -= block.len();
+        }
+
+        if let Some(oldest) = self.full_blocks.front_mut() {
+            oldest.consume(bytes);
+        } else {
+            self.full_blocks = VecDeque::new();
+            self.last_block.consume(bytes);
+            self.last_block.release_if_empty();
         }
     }
 }
+
+const BLOCK_BYTES_MAX: usize = 128 * 1024;
 
 #[cfg(test)]
 mod tests;

@@ -292,7 +292,6 @@ impl Flow<'_> {
         if count < capacity {
             self.outbound.read_size.follow(count);
         }
-        replay.reserve(count);
         let mut framed = 0;
         each_block_mut(buffer, count, |block, length| {
             let header = frame::data_header(number, length);

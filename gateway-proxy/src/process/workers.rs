@@ -19,6 +19,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::control_plane::DataPlane;
 use super::spawn_owned;
 use super::watchdog::Watchdog;
+use crate::buffers;
 use crate::core;
 use crate::drain::Drain;
 use crate::edge::{EdgeWorker, RouteContext};
@@ -220,6 +221,7 @@ impl ThreadContext {
         tokio::select! {
             () = work => {}
             () = self.watchdog.count(index) => {}
+            () = buffers::wipe_loop(index == 0) => {}
             _ = self.stopped.wait_for(|&stopped| stopped) => {}
         }
     }

@@ -13,6 +13,7 @@ use tokio::net::TcpStream;
 
 use super::receive::TunnelSide;
 use super::{Tunnel, TunnelError};
+use crate::limits::TUNNEL_READ_BYTES;
 use crate::socket::ReadMode;
 use crate::socket::tls::session::{TlsError, TlsSession};
 
@@ -80,7 +81,9 @@ fn poll(tunnel: &mut Tunnel, context: &mut Context<'_>) -> Poll<Result<(), Tunne
         if !tunnel.session.is_handshaking() {
             return Poll::Ready(Ok(()));
         }
-        if let Err(error) = ready!(tunnel.poll_read(context, ReadMode::WhenReady)) {
+        if let Err(error) =
+            ready!(tunnel.poll_read(context, ReadMode::WhenReady, TUNNEL_READ_BYTES))
+        {
             // There is something to send also then: the alert that says why.
             let _sent: Poll<_> = tunnel.poll_flush(context);
             return Poll::Ready(Err(error));

@@ -13,6 +13,7 @@ use std::{fmt, io};
 
 use common::ids::{FlowId, ServiceName};
 use net::identity::{CertificateInfo, Lineage};
+use sys::buffer::Buffer;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
@@ -22,8 +23,8 @@ use self::receive::{
 };
 pub(crate) use self::untraced_run::UntracedRun;
 use crate::admission::{DenyReason, FlowGuard};
-use crate::buffers::{self, Buffer};
-use crate::limits::{DRAIN_TIMEOUT, TUNNEL_READ_BYTES};
+use crate::buffers;
+use crate::limits::{DRAIN_TIMEOUT, RECORD_PLAINTEXT_BYTES, TUNNEL_READ_BYTES};
 use crate::socket::tls::session::{Progress, TlsError, TlsSession};
 use crate::socket::{self, ReadMode};
 
@@ -393,7 +394,20 @@ impl Tunnel {
         context: &mut Context<'_>,
         mode: ReadMode,
     ) -> Poll<Result<(), TunnelError>> {
-        match ready!(self.poll_read(context, mode))? {
+        self.poll_fill_up_to(context, mode, TUNNEL_READ_BYTES)
+    }
+
+    /// As [`poll_fill`](Self::poll_fill), with another limit for the read.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn poll_fill_up_to(
+        &mut self,
+        context: &mut Context<'_>,
+        mode: ReadMode,
+        bytes_max: usize,
+    ) -> Poll<Result<(), TunnelError>> {
+        match ready!(self.poll_read(context, mode, bytes_max))? {
             Progress::Established => Poll::Ready(self.answer()),
             Progress::Handshaking | Progress::Closed => Poll::Ready(Err(TunnelError::Ended)),
         }
@@ -431,10 +445,11 @@ impl Tunnel {
         &mut self,
         context: &mut Context<'_>,
         mode: ReadMode,
+        bytes_max: usize,
     ) -> Poll<Result<Progress, TunnelError>> {
         buffers::with_sealed(|buffer| {
             let held = self.unread.len();
-            let Some(spare) = buffer.get_mut(held..held + TUNNEL_READ_BYTES) else {
+            let Some(spare) = buffers::after_unread(buffer, held, bytes_max) else {
                 return Poll::Ready(Err(TunnelError::Oversized));
             };
             let count = ready!(socket::poll_receive(&self.tcp, context, spare, mode))?;
@@ -457,6 +472,14 @@ impl Tunnel {
             unread,
             ..
         } = self;
+        // Growing record by record would copy the first ones again and again.
+        if let Some(flow) = inbox
+            .flow()
+            .filter(|_| sealed.len() > RECORD_PLAINTEXT_BYTES)
+        {
+            flow.data.spare_capacity(sealed.len());
+        }
+
         let received = session.receive(sealed, out, |mut plain| {
             while let Some(item) = parser.next(&mut plain)? {
                 inbox.put(item)?;

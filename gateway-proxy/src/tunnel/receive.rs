@@ -5,8 +5,8 @@
 mod tests;
 
 use common::ids::{FlowId, ServiceName};
+use sys::buffer::Buffer;
 
-use crate::buffers::Buffer;
 use crate::limits::{CONTROL_BODY_BYTES_MAX, DATA_BYTES_MAX, FRAME_HEADER_BYTES};
 use crate::tunnel::frame::{
     ControlFrame, FLAG_ANSWER, FLAG_OVER, FLAG_SO_FAR, FlowNumber, FrameError, Open, Outcome,

@@ -1,13 +1,16 @@
 //! Archives of what gateways carry.
 //!
-//! `tap` is how a flow hands over what it forwarded; `writer` makes encrypted segments of it;
-//! `maintenance` indexes, signs, uploads, expires and rewraps closed segments; `reader` lists, gets
-//! and verifies. The types of their requests to the KMS are in `kms`; the gateway and the client
-//! library implement the requests.
+//! `tap` is how a flow hands over what it forwarded; `writer` makes encrypted segments of it,
+//! with their indexes; `maintenance` signs, uploads, expires and rewraps closed segments; `reader`
+//! lists, gets and verifies.
+//!
+//! The types of their requests to the KMS are in `kms`; the gateway and the client library
+//! implement the requests.
 //!
 //! # Where to change what
 //!
 //! * A slow or full disk: `writer/backpressure.rs`
+//! * Writes that are not waited for: `writer/disk_queue.rs`; their entries: `writer/unsynced.rs`
 //! * Slowing a device that sends faster than the disk writes: `writer/pace.rs`
 //! * An archive that is not mounted, or another one: `writer/destination.rs`, `reader/known.rs`
 //! * Recovery after a crash: `writer/recovery.rs`

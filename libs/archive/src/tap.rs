@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 
 use common::ids::{DeviceId, FlowId, ServiceName};
 use protocols::protocol::Protocol;
+use sys::buffer::Buffer;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
@@ -77,6 +78,13 @@ pub trait Tap: Send {
     /// Copies bytes that were already forwarded. Never waits: without capacity, the tap records a
     /// gap. In a flow of UDP, each call has one datagram.
     fn record(&mut self, bytes: &[u8]);
+
+    /// As [`record`](Self::record) for all bytes of a buffer, which is empty afterwards. The tap
+    /// may take its memory instead of copying.
+    fn record_buffer(&mut self, buffer: &mut Buffer) {
+        self.record(buffer.filled());
+        buffer.consume(buffer.len());
+    }
 
     /// The other gateway has accepted the flow. Only the tap towards the service is informed.
     fn accepted(&mut self) {}

@@ -167,7 +167,9 @@ impl SecretVec {
     /// Wipes everything behind the first `len` bytes.
     pub(crate) fn truncate(&mut self, len: usize) {
         if let Some(tail) = self.0.get_mut(len..) {
-            tail.zeroize();
+            // `zeroize` writes one byte at a time, which a large transfer would notice.
+            tail.fill(0);
+            zeroize::optimization_barrier(tail);
         }
         self.0.truncate(len);
     }

@@ -10,14 +10,18 @@
 //!
 //! * Files that survive a power cut: `file.rs`
 //! * Syncs, and what follows a failed one: `durable.rs`
+//! * Large files that are written once: `append_file.rs`, `page_cache.rs`
 //! * Free space, and the reserve for a full disk: `disk/`
 //! * Calls on a disk or share that may hang: `store_thread.rs`, `descriptor_table.rs`,
 //!   `process_table.rs`
 //! * Files that others must not read: `private_file.rs`
 //! * The owner of what root creates: `owner.rs`
+//! * Memory for payloads, and when it is wiped: `buffer.rs`
 //! * Escaping for terminals: `terminal.rs`
 
 pub mod alloc;
+pub mod append_file;
+pub mod buffer;
 pub mod clock;
 pub mod connect;
 pub mod crash;

@@ -10,7 +10,7 @@ use std::io;
 use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Sender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -36,6 +36,14 @@ pub struct OnStore<T: Send + 'static> {
     thread: StoreThread,
     /// `None` only while it is dropped.
     value: Option<Arc<Mutex<T>>>,
+}
+
+/// A call that was started, and whose result was not taken yet. If it is dropped, the call still
+/// takes effect.
+#[derive(Debug)]
+pub struct StartedCall<T> {
+    thread: StoreThread,
+    answered: Receiver<std::thread::Result<io::Result<T>>>,
 }
 
 impl StoreThread {
@@ -77,35 +85,32 @@ impl StoreThread {
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        let Some(shared) = &self.0 else {
+        if self.0.is_none() {
             return work();
-        };
+        }
+        // Without a buffer, a result that nobody receives is dropped on the store's thread.
+        self.start(0, work)?.wait(Duration::ZERO)
+    }
+
+    fn start<T: Send + 'static>(
+        &self,
+        buffered_results: usize,
+        work: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<StartedCall<T>> {
         if self.is_blocked() {
             return Err(no_answer());
         }
 
-        // Without a buffer, a result that nobody receives is dropped on the store's thread.
-        let (answer, answered) = sync_channel(0);
-        shared.send(Box::new(move || {
-            drop(answer.send(catch_unwind(AssertUnwindSafe(work))));
-        }))?;
-
-        // Behind another caller's late call, this one would wait in vain.
-        let mut left = shared.timeout;
-        while !left.is_zero() && !self.is_blocked() {
-            let slice = left.min(BLOCKED_CHECK_INTERVAL);
-            if let Ok(result) = answered.recv_timeout(slice) {
-                return result.unwrap_or_else(|cause| resume_unwind(cause));
-            }
-            left -= slice;
+        let (answer, answered) = sync_channel(buffered_results);
+        let call = move || drop(answer.send(catch_unwind(AssertUnwindSafe(work))));
+        match &self.0 {
+            Some(shared) => shared.send(Box::new(call))?,
+            None => call(),
         }
-
-        let late_calls = Arc::clone(&shared.late_calls);
-        late_calls.fetch_add(1, Ordering::SeqCst);
-        shared.send(Box::new(move || {
-            late_calls.fetch_sub(1, Ordering::SeqCst);
-        }))?;
-        Err(no_answer())
+        Ok(StartedCall {
+            thread: self.clone(),
+            answered,
+        })
     }
 
     /// Whether a call has timed out, and has not ended yet.
@@ -161,6 +166,58 @@ impl<T: Send + 'static> OnStore<T> {
         let value = self.value.clone().expect("only the drop takes the value");
         self.thread
             .call(move || work(&mut value.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+
+    /// As [`call`](Self::call), without waiting. The result may be dropped on any thread, so it
+    /// must own no file. Take all results before the next `call`, whose timeout would include them.
+    ///
+    /// # Errors
+    ///
+    /// A late call prevents it.
+    pub fn start<R: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut T) -> io::Result<R> + Send + 'static,
+    ) -> io::Result<StartedCall<R>> {
+        let value = self.value.clone().expect("only the drop takes the value");
+        let work = move || work(&mut value.lock().unwrap_or_else(PoisonError::into_inner));
+        self.thread.start(1, work)
+    }
+}
+
+impl<T> StartedCall<T> {
+    /// The result, if the call has ended. It is returned only once.
+    pub fn try_result(&self) -> Option<io::Result<T>> {
+        let result = self.answered.try_recv().ok()?;
+        Some(result.unwrap_or_else(|cause| resume_unwind(cause)))
+    }
+
+    /// Waits for the result of a call that has been running for `elapsed`, and so is the oldest.
+    ///
+    /// # Errors
+    ///
+    /// As [`StoreThread::call`]. After a timeout, all calls that were started are late.
+    pub fn wait(self, elapsed: Duration) -> io::Result<T> {
+        if let Some(result) = self.try_result() {
+            return result;
+        }
+        let shared = self.thread.0.as_ref().ok_or_else(no_answer)?;
+
+        // Behind another caller's late call, this one would wait in vain.
+        let mut left = shared.timeout.saturating_sub(elapsed);
+        while !left.is_zero() && !self.thread.is_blocked() {
+            let slice = left.min(BLOCKED_CHECK_INTERVAL);
+            if let Ok(result) = self.answered.recv_timeout(slice) {
+                return result.unwrap_or_else(|cause| resume_unwind(cause));
+            }
+            left -= slice;
+        }
+
+        let late_calls = Arc::clone(&shared.late_calls);
+        late_calls.fetch_add(1, Ordering::SeqCst);
+        shared.send(Box::new(move || {
+            late_calls.fetch_sub(1, Ordering::SeqCst);
+        }))?;
+        Err(no_answer())
     }
 }
 
@@ -236,6 +293,26 @@ mod tests {
         drop(store_returns);
         lock_watcher.recv().unwrap_err();
         assert!(!thread.is_blocked());
+    }
+
+    #[test]
+    fn started_calls_run_in_order_and_are_all_late_after_a_timeout() {
+        let thread = StoreThread::new(Duration::from_secs(3_600));
+        let (ended, order) = channel();
+        let ended = thread.open(|| Ok(ended)).unwrap();
+        let (store_returns, store) = channel::<()>();
+
+        let first = ended.start(move |ended| Ok(store.recv().is_err() && ended.send(1).is_ok()));
+        let first = first.unwrap();
+        let second = ended.start(|ended| Ok(ended.send(2).is_ok())).unwrap();
+        assert!(first.try_result().is_none());
+
+        assert!(is_timeout(&first.wait(Duration::MAX).unwrap_err()));
+        assert!(is_timeout(&second.wait(Duration::ZERO).unwrap_err()));
+        assert!(is_timeout(&ended.start(|_| Ok(())).unwrap_err()));
+
+        drop((store_returns, ended));
+        assert_eq!(Vec::from_iter(order), [1, 2]);
     }
 
     #[test]

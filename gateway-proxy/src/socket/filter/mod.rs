@@ -28,9 +28,9 @@ use protocols::filter::{
 };
 use protocols::filters::grammar;
 use protocols::rules::Rules;
+use sys::buffer::Buffer;
 
 use self::audit::Audit;
-use crate::buffers::Buffer;
 use crate::limits::UNDECIDED_BYTES_MAX;
 use crate::memory::MemoryReservation;
 use crate::reporting::{self, Refusal};

@@ -21,8 +21,8 @@ use rustls::unbuffered::{
 };
 use rustls::{ClientConfig, CommonState, ProtocolVersion, ServerConfig};
 use rustls_pki_types::ServerName;
+use sys::buffer::Buffer;
 
-use crate::buffers::Buffer;
 use crate::limits::RECORD_PLAINTEXT_BYTES;
 
 /// What gateways speak inside of TLS, the newest first. Both ends offer all they know, and a

@@ -15,9 +15,10 @@ use std::task::{Context, Poll, ready};
 use rustix::net::Shutdown;
 use rustls::ProtocolVersion;
 use rustls::sign::CertifiedKey;
+use sys::buffer::Buffer;
 use tokio::net::TcpStream;
 
-use crate::buffers::{self, Buffer};
+use crate::buffers;
 use crate::limits::{SEAL_BYTES_MAX, TUNNEL_READ_BYTES};
 use crate::socket::tls::session::{Progress, TlsError, TlsSession};
 use crate::socket::{self, ReadMode};
@@ -222,7 +223,7 @@ impl TlsStream {
     ) -> Poll<io::Result<()>> {
         let opened: Poll<io::Result<()>> = buffers::with_sealed(|buffer| {
             let held = self.unread.len();
-            let Some(capacity) = buffer.get_mut(held..held + TUNNEL_READ_BYTES) else {
+            let Some(capacity) = buffers::after_unread(buffer, held, TUNNEL_READ_BYTES) else {
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, OVERSIZED)));
             };
             let count = ready!(socket::poll_receive(tcp, context, capacity, mode))?;

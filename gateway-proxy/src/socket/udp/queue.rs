@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 
+use sys::buffer::Buffer;
+
 use super::drops::DropReason;
 use super::record::Record;
-use crate::buffers::Buffer;
 use crate::limits::{DATAGRAM_BYTES_MAX, UDP_QUEUE_BYTES_MAX};
 use crate::memory::MemoryReservation;
 

@@ -9,6 +9,7 @@ use std::{fmt, io};
 
 use common::ids::{DeviceId, ServiceName};
 use rustix::net::SendFlags;
+use sys::buffer::Buffer;
 use tokio_util::sync::DropGuard;
 
 use super::drops::DropReason;
@@ -19,7 +20,6 @@ use super::route_limits::RouteLimits;
 use super::source_port::SourcePort;
 use super::{bind, host_name, now_ms, poll_batch};
 use crate::admission::refusal::RejectReason;
-use crate::buffers::Buffer;
 use crate::config::AddressKind;
 use crate::delivery::{Reach, ServerContact};
 use crate::drain::Drain;

@@ -6,7 +6,6 @@
 
 use std::io;
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
-use std::sync::{Arc, Weak};
 use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
@@ -25,8 +24,8 @@ pub(super) trait Worker: Send + 'static {
 /// A job that runs. It must be stopped before the archive's writer is: it works in the same folder.
 pub struct RunningJob {
     name: &'static str,
-    /// A message ends a pause. Dropping it ends the job.
-    pauses: Arc<SyncSender<()>>,
+    /// Dropping it ends a pause, and the job.
+    pauses: SyncSender<()>,
     /// Ends a call to the KMS.
     stopped: watch::Sender<bool>,
     /// Ends whatever else the job waits for.
@@ -60,16 +59,11 @@ impl RunningJob {
         };
         Ok(Self {
             name,
-            pauses: Arc::new(pauses),
+            pauses,
             stopped,
             interrupt: Box::new(|| {}),
             thread: Builder::new().name(format!("ward-{name}")).spawn(run)?,
         })
-    }
-
-    /// Where a message ends the job's pause. It does not keep the job running.
-    pub(super) fn waker(&self) -> Weak<SyncSender<()>> {
-        Arc::downgrade(&self.pauses)
     }
 
     /// Calls `interrupt` too when the job is stopped.

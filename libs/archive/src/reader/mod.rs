@@ -96,8 +96,6 @@ pub use opener::{ObjectOpener, PREFETCH_OBJECTS};
 pub use query::Query;
 #[cfg(feature = "s3")]
 pub use s3::{S3Store, S3Upload, STORE_FILE, StoreSettings, Trial};
-#[cfg(feature = "writer")]
-pub(crate) use scan::Scanner;
 pub use scan::{SegmentScan, scan};
 pub use segment_reader::SegmentReader;
 #[cfg(feature = "writer")]

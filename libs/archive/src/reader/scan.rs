@@ -55,9 +55,9 @@ pub(super) fn survey_of_newest(
     })
 }
 
-/// A scan that can begin while its segment is still written.
+/// A scan, also of a segment that is still written.
 #[derive(Debug)]
-pub(crate) struct Scanner {
+struct Scanner {
     reader: ItemReader,
     builder: IndexBuilder,
     runs: RunOrder,
@@ -67,12 +67,6 @@ pub(crate) struct Scanner {
 }
 
 impl Scanner {
-    /// Reads the header of the segment. Arguments and errors are those of [`scan`].
-    #[cfg(feature = "writer")]
-    pub(crate) fn open(dir: &Path, sequence: u64, before: Option<&Summary>) -> io::Result<Self> {
-        Self::of(&ArchiveLocation::in_dir(dir), sequence, before)
-    }
-
     fn of(files: &ArchiveLocation, sequence: u64, before: Option<&Summary>) -> io::Result<Self> {
         let reader = ItemReader::of(files.open(&segment_name(sequence))?)?;
         Ok(Self {
@@ -84,13 +78,8 @@ impl Scanner {
         })
     }
 
-    #[cfg(feature = "writer")]
-    pub(crate) fn position(&self) -> u64 {
-        self.position
-    }
-
     /// Takes the next entry; `false` where no whole one follows yet.
-    pub(crate) fn step(&mut self) -> io::Result<bool> {
+    fn step(&mut self) -> io::Result<bool> {
         match self.reader.step()? {
             Step::Entry(at) => {
                 let bytes = self.reader.entry_bytes();
@@ -114,7 +103,7 @@ impl Scanner {
     }
 
     /// Reads the rest of the segment.
-    pub(crate) fn finish(mut self) -> io::Result<SegmentScan> {
+    fn finish(mut self) -> io::Result<SegmentScan> {
         while self.step()? {}
         let length = self.reader.file_bytes()?;
         let (summary, index) = self.builder.finish(length);

@@ -19,9 +19,13 @@ pub(super) struct ArchiveFolder {
 
 struct LockedArchive {
     _lock: OnStore<ProcessLock>,
-    device: u64,
+    file: LockFileId,
     name: ArchiveName,
 }
+
+/// The device and the inode of the file that was locked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct LockFileId(u64, u64);
 
 /// Distinguishes an archive from others and from its copies, also after a reboot.
 #[derive(Clone, PartialEq, Eq)]
@@ -68,7 +72,7 @@ impl ArchiveFolder {
         };
         self.locked = Some(LockedArchive {
             _lock: lock,
-            device: file.dev(),
+            file: LockFileId::of(&file),
             name: name.clone(),
         });
         Ok(name)
@@ -94,15 +98,26 @@ impl ArchiveFolder {
     /// # Errors
     /// The folder does not answer.
     pub(super) fn is_replaced(&self) -> io::Result<bool> {
-        let Some(locked) = &self.locked else {
+        let Some(lock) = self.lock_file() else {
             return Ok(true);
         };
+        self.call(move |dir| Ok(lock.is_replaced_in(dir)))
+    }
 
-        let locked = (locked.device, locked.name.lock_inode);
-        self.call(move |dir| {
-            let found = unless_absent(fs::metadata(dir.join(LOCK)));
-            Ok(found.is_ok_and(|file| file.map(|file| (file.dev(), file.ino())) != Some(locked)))
-        })
+    pub(super) fn lock_file(&self) -> Option<LockFileId> {
+        self.locked.as_ref().map(|locked| locked.file)
+    }
+}
+
+impl LockFileId {
+    fn of(file: &fs::Metadata) -> Self {
+        Self(file.dev(), file.ino())
+    }
+
+    /// Whether this folder is known to have another lock file, or none.
+    pub(super) fn is_replaced_in(self, dir: &Path) -> bool {
+        let found = unless_absent(fs::metadata(dir.join(LOCK)));
+        found.is_ok_and(|file| file.as_ref().map(Self::of) != Some(self))
     }
 }
 

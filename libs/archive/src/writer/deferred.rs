@@ -114,6 +114,7 @@ mod tests {
     use super::super::queue::{CommitRequest, QueueSender, StreamHandle, queue};
     use super::*;
     use crate::tap::{Direction, FlowInfo};
+    use crate::writer::payload::Payload;
 
     /// Flows 0 and 1 are a scanner's, and flow 2 is a monitor's.
     struct Rig {
@@ -136,8 +137,8 @@ mod tests {
                 };
                 sender.source(&info, Direction::ToService)
             });
-            let backlog = vec![0; DEFERRED_BACKLOG_BYTES];
-            assert!(sender.record(&streams[0], 0, 5_000, &backlog, true));
+            let backlog = Payload::copy_of(&vec![0; DEFERRED_BACKLOG_BYTES]);
+            assert!(sender.record(&streams[0], 0, 5_000, backlog, true));
             Self {
                 sender,
                 receiver,
@@ -148,7 +149,10 @@ mod tests {
 
         fn record(&self, flow: usize, at_ms: u64) {
             let stream = &self.streams[flow];
-            assert!(self.sender.record(stream, 0, at_ms, b"x", true));
+            assert!(
+                self.sender
+                    .record(stream, 0, at_ms, Payload::copy_of(b"x"), true)
+            );
         }
 
         fn commit(&self, flow: usize) {

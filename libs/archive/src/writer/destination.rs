@@ -19,7 +19,7 @@ use envelope::segment::{SegmentFormat, Series};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use sys::store_thread::{StoreThread, is_timeout};
 
-use super::archive_folder::{ArchiveFolder, ArchiveName};
+use super::archive_folder::{ArchiveFolder, ArchiveName, LockFileId};
 use super::gap_log::GapListener;
 use super::limits::{DESTINATION_CHECK_INTERVAL, SPOOL_SEGMENT_BYTES};
 use super::open_segments::SharedOpenSegments;
@@ -139,6 +139,8 @@ impl Destination {
             thread: self.archive.thread.clone(),
             segment_bytes: self.settings.segment_bytes,
             open: self.open.clone(),
+            makes_indexes: true,
+            direct_io: self.settings.direct_io,
         }
     }
 
@@ -161,7 +163,28 @@ impl Destination {
         }
     }
 
-    /// Called before each write. Fails if there is no folder that may take it.
+    /// Whether a write may be started without [`prepare`](Self::prepare), which waits for the disk.
+    /// The disk's thread then looks for the [lock file](Self::lock_file).
+    pub(super) fn is_prepared(&self) -> bool {
+        if self.is_spooling {
+            return !self.is_spool_full;
+        }
+        self.settings.known.is_none() || self.lock_file().is_some()
+    }
+
+    /// Of the folder that is written, if that must be the known archive.
+    pub(super) fn lock_file(&self) -> Option<LockFileId> {
+        let must_be_known = self.settings.known.is_some() && !self.is_spooling;
+        self.archive.lock_file().filter(|_| must_be_known)
+    }
+
+    /// Whether [`follow`](Self::follow) would call the disk.
+    pub(super) fn is_check_due(&self) -> bool {
+        self.settings.known.is_some()
+            && (sys::clock::monotonic() >= self.next_check || self.moved_to.is_some())
+    }
+
+    /// Called before each write that is waited for. Fails if there is no folder that may take it.
     pub(super) fn prepare(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         if self.settings.known.is_some() && !self.is_spooling {
             self.leave_unless_usable(writers)?;
@@ -177,11 +200,10 @@ impl Destination {
     /// Checks the archive if that is due, and moves one segment of the spool if it is back. Returns
     /// whether there is more to move.
     pub(super) fn follow(&mut self, writers: &mut SeriesWriters) -> bool {
-        let now = sys::clock::monotonic();
-        if self.settings.known.is_none() || (now < self.next_check && self.moved_to.is_none()) {
+        if !self.is_check_due() {
             return false;
         }
-        self.next_check = now + DESTINATION_CHECK_INTERVAL;
+        self.next_check = sys::clock::monotonic() + DESTINATION_CHECK_INTERVAL;
 
         let followed = if self.is_spooling {
             self.is_spool_full = self.spool.is_full().unwrap_or(false);
@@ -202,6 +224,9 @@ impl Destination {
 
     /// Marks the stop as clean, after everything is written.
     pub(super) fn close(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        // The next start would have to read them for their indexes.
+        writers.for_each(SegmentWriter::end_segment);
+
         // Records the last segments and holds.
         self.next_check = sys::clock::monotonic();
         self.follow(writers);
@@ -481,6 +506,9 @@ fn unmaintained(dir: &Path, segment_bytes: u64) -> OutputFolder {
         thread: StoreThread::inline(),
         segment_bytes,
         open: SharedOpenSegments::default(),
+        makes_indexes: false,
+        // The spool is read again soon.
+        direct_io: false,
     }
 }
 

@@ -189,8 +189,11 @@ impl KeyWait {
         let cost = self.cost(event);
         let is_buffered = self.resize(device, |bytes| bytes + cost);
 
-        if is_buffered && let StreamEvent::Piece(piece, _) = event {
-            piece.leave_queue();
+        if let StreamEvent::Piece(piece, _) = event {
+            piece.leave_page();
+            if is_buffered {
+                piece.leave_queue();
+            }
         }
     }
 
@@ -215,7 +218,7 @@ impl KeyWait {
 
     fn cost(&self, event: &StreamEvent) -> usize {
         match event {
-            StreamEvent::Piece(piece, _) => piece.bytes().len() + size_of_val(event),
+            StreamEvent::Piece(piece, _) => piece.capacity() + size_of_val(event),
             // A flow has two ends, so closed flows that wait are at most half of those allowed.
             StreamEvent::Ended { .. } => self.bytes_max.div_ceil(QUEUE_FLOWS_MAX),
         }

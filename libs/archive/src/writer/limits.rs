@@ -31,6 +31,9 @@ pub(super) const QUEUE_WAKE_BYTES: usize = 1024 * 1024;
 /// Longest piece of payload in the queue; what is recorded at once is split.
 pub(super) const PIECE_BYTES_MAX: usize = 256 * 1024;
 
+/// Fewer bytes are copied into the queue, and their buffer stays with its thread.
+pub(super) const HANDED_OVER_BYTES_MIN: usize = 8 * 1024;
+
 /// After so long a data key is overdue: that is reported, and a device that must lose nothing is
 /// blocked.
 pub(super) const KEY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -70,7 +73,16 @@ pub(super) const DEFERRED_BACKLOG_BYTES: usize = 1024 * 1024;
 pub(super) const DEFERRED_AGE_MAX: Duration = Duration::from_secs(1);
 
 /// So many bytes of entries are written ahead of the commit.
-pub(super) const WRITE_BYTES: usize = 1024 * 1024;
+pub(super) const BLOCK_BYTES: usize = 2 * 1024 * 1024;
+
+/// So many bytes of entries begin a segment without waiting for the interval.
+pub(super) const FIRST_COMMIT_BYTES: usize = 1024 * 1024;
+
+/// The archive's thread waits for the disk while so many bytes of entries are not durable.
+pub(super) const UNSYNCED_BYTES_MAX: usize = 32 * 1024 * 1024;
+
+/// The same where a device is durable, because its answer waits for all of them.
+pub(super) const AWAITED_UNSYNCED_BYTES_MAX: usize = COMMIT_BYTES;
 
 /// A segment that has grown beyond this is followed by another.
 pub(super) const SEGMENT_BYTES: u64 = 128 * 1024 * 1024;
@@ -141,7 +153,7 @@ const _: () = assert!(
 const _: () = assert!(LABEL_BYTES_MAX <= PIECE_BYTES_MAX && RECORD_BYTES_MAX <= PIECE_BYTES_MAX);
 // A message that only a pause ends can be a record.
 const _: () = assert!(IDLE_TIMEOUT.as_millis() < RECORD_TIMEOUT.as_millis());
-const _: () = assert!(WRITE_BYTES <= COMMIT_BYTES && COMMIT_BYTES < SEGMENT_BYTES as usize);
+const _: () = assert!(BLOCK_BYTES <= COMMIT_BYTES && COMMIT_BYTES < SEGMENT_BYTES as usize);
 const _: () = assert!(QUEUE_WAKE_BYTES >= PIECE_BYTES_MAX && QUEUE_BYTES_MAX > QUEUE_WAKE_BYTES);
 const _: () = assert!(QUEUE_FLOWS_MAX * 2 + SEGMENT_KEYS + COMMIT_KEYS < SIDE_CAR_KEYS_MAX);
 const _: () = assert!(OPAQUE_BYTES_MAX < SEGMENT_BYTES);

@@ -67,6 +67,11 @@ pub(super) fn commit(bytes: usize, took: Duration) {
     histogram!("ward_archive_commit_seconds").record(took.as_secs_f64());
 }
 
+/// Bytes of a segment were written past the page cache.
+pub(super) fn written_directly(bytes: usize) {
+    counter!("ward_archive_direct_bytes_total").increment(bytes as u64);
+}
+
 /// Whether the disk takes what is written.
 pub(super) fn stalled(stalled: bool) {
     gauge!("ward_archive_stalled").set(if stalled { 1.0 } else { 0.0 });

@@ -1,8 +1,8 @@
 //! The archive of a core gateway: a sealed copy of every payload, cut into objects.
 //!
 //! ```text
-//! data threads            archive thread, one                                 disk
-//! pump ─▶ tap ─▶ queue ─▶ stream: framer cuts, message seals ─▶ writer ─▶ segment, side-car
+//! data threads            archive thread, one                                 disk thread, one
+//! pump ─▶ tap ─▶ queue ─▶ stream: framer cuts, message seals ─▶ writer ─▶ segment, side-car, index
 //!                bounded         │                               one for each series; group commit
 //!                                └─ data key: leased ahead by a control task
 //! ```
@@ -16,10 +16,12 @@
 mod accept;
 mod archive_folder;
 mod backpressure;
+mod block_pool;
 pub mod data_keys;
 mod deferred;
 mod destination;
 mod device_names;
+mod disk_queue;
 mod drop_cause;
 mod durable_reply;
 mod failed_start;
@@ -35,6 +37,7 @@ mod omitting_tap;
 mod open_segments;
 mod origin;
 mod pace;
+mod payload;
 mod queue;
 mod recovery;
 mod register_copy;
@@ -42,6 +45,7 @@ mod retention;
 mod runs;
 mod segment;
 mod segment_file;
+mod segment_index;
 mod segments;
 mod series;
 mod side_car;
@@ -52,7 +56,9 @@ mod taps;
 pub(crate) mod tests;
 mod truncation;
 mod unclean_stop;
+mod unsynced;
 mod worker;
+mod write_guard;
 mod writers;
 
 use std::io;
@@ -73,9 +79,11 @@ pub use device_names::ExpectedNames;
 use envelope::segment::SegmentFormat;
 pub use gap_log::GapListener;
 pub use open_segments::OpenSegments;
+pub use payload::release_thread_page;
 use queue::{QueueReceiver, QueueSender, queue};
 pub use register_copy::RegisterCopy;
 pub use retention::{FailMode, RetentionRule, RetentionRules};
+pub(crate) use segment_index::store_index;
 pub use segments::SegmentFolder;
 pub use spool::{has_spool, spool_dir};
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
@@ -109,6 +117,8 @@ pub struct WriterConfig {
     pub segment_bytes: u64,
     /// A segment older than this is followed by another.
     pub segment_age: Duration,
+    /// Whether large transfers are written past the page cache, where the file system can.
+    pub direct_io: bool,
     /// How long to wait at the end for a disk that takes nothing.
     pub stop_timeout: Duration,
     /// After so long without an answer, a known archive counts as missing.
@@ -152,6 +162,7 @@ impl WriterConfig {
             queue_bytes: limits::QUEUE_BYTES_MAX,
             segment_bytes: limits::SEGMENT_BYTES,
             segment_age: limits::SEGMENT_AGE,
+            direct_io: true,
             stop_timeout: limits::STOP_TIMEOUT,
             answer_timeout: store_thread::TIMEOUT,
             rules: RetentionRules::default(),

@@ -1,8 +1,7 @@
 //! Which segments the archive's thread may still write. It publishes that for the maintenance jobs.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::SyncSender;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use envelope::segment::Series;
 
@@ -34,8 +33,6 @@ impl OpenSegments {
 pub(super) struct SharedOpenSegments {
     /// `None` until the archive's thread has read the folder.
     current: Arc<Mutex<Option<OpenSegments>>>,
-    /// Wakes the job that reads segments while they grow.
-    follower: Arc<Mutex<Weak<SyncSender<()>>>>,
 }
 
 impl SharedOpenSegments {
@@ -53,17 +50,5 @@ impl SharedOpenSegments {
     pub(super) fn current(&self) -> Option<OpenSegments> {
         let current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
         current.clone()
-    }
-
-    pub(super) fn set_follower(&self, job: Weak<SyncSender<()>>) {
-        *self.follower.lock().unwrap_or_else(PoisonError::into_inner) = job;
-    }
-
-    /// Never waits: a job that has not yet taken the last message needs no other.
-    pub(super) fn wake_follower(&self) {
-        let follower = self.follower.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(follower) = follower.upgrade() {
-            follower.try_send(()).ok();
-        }
     }
 }

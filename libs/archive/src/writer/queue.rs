@@ -1,9 +1,9 @@
 //! The capture queue: from the data threads to the archive's thread, bounded by bytes and count.
 //!
-//! Recording copies the bytes and makes no system call. Without capacity they are dropped; every
-//! piece has its offset, so that the archive's thread notices the hole and records a gap. Each
-//! device leaves capacity to the others: one that sends faster than the disk writes makes gaps of
-//! its own, and none of theirs.
+//! Recording takes or copies the bytes, and makes no system call. Without capacity its bytes are
+//! dropped; every piece has its offset, so that the archive's thread notices the hole and records a
+//! gap. Each device leaves capacity to the others: one that sends faster than the disk writes makes
+//! gaps of its own, and none of theirs.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -20,6 +20,7 @@ use super::limits::{
     AHEAD_PART, QUEUE_FLOWS_MAX, QUEUE_PIECES_MAX, QUEUE_WAKE_BYTES, RESERVE_PART,
 };
 use super::metrics;
+use super::payload::Payload;
 use crate::tap::{Direction, FlowInfo};
 
 /// What happened to a flow, in order.
@@ -86,7 +87,8 @@ pub(super) struct CapturedBytes {
     pub(super) direction: Direction,
     pub(super) offset: u64,
     pub(super) at_ms: u64,
-    bytes: Box<[u8]>,
+    /// The whole capacity counts in the queue.
+    payload: Payload,
     /// `None` once they no longer count in the queue.
     budget: Option<Arc<Budget>>,
     load: Arc<QueueUsage>,
@@ -232,7 +234,7 @@ impl QueueSender {
         }
     }
 
-    /// Copies bytes into the queue; `false` when it is full, or its receiver has ended. Those that
+    /// Puts bytes into the queue; `false` when it is full, or its receiver has ended. Those that
     /// `must` be archived are accepted also beyond the limit: their flows stop reading while the
     /// queue [is congested](Self::is_congested), so each of them exceeds it by one read at most.
     pub(super) fn record(
@@ -240,14 +242,13 @@ impl QueueSender {
         source: &StreamHandle,
         offset: u64,
         at_ms: u64,
-        bytes: &[u8],
+        payload: Payload,
         must: bool,
     ) -> bool {
         let budget = &self.shared.budget;
-        let Some(waiting) = budget.take(&source.load, bytes.len(), must) else {
+        let Some(waiting) = budget.take(&source.load, payload.capacity(), must) else {
             return false;
         };
-        let bytes = bytes.into();
         let budget = Some(budget.clone());
         let load = source.load.clone();
         let sent = self.send(Event::Piece(CapturedBytes {
@@ -255,7 +256,7 @@ impl QueueSender {
             direction: source.direction,
             offset,
             at_ms,
-            bytes,
+            payload,
             budget,
             load,
         }));
@@ -496,13 +497,23 @@ impl OmittedBytes {
 
 impl CapturedBytes {
     pub(super) fn bytes(&self) -> &[u8] {
-        &self.bytes
+        self.payload.bytes()
+    }
+
+    /// The memory that they count for.
+    pub(super) fn capacity(&self) -> usize {
+        self.payload.capacity()
+    }
+
+    /// Lets them wait without retaining the memory of other pieces.
+    pub(super) fn leave_page(&mut self) {
+        self.payload.leave_page();
     }
 
     /// Releases their capacity in the queue.
     pub(super) fn leave_queue(&mut self) {
         if let Some(budget) = self.budget.take() {
-            budget.release(&self.load, self.bytes.len());
+            budget.release(&self.load, self.payload.capacity());
         }
     }
 
@@ -547,7 +558,7 @@ mod tests {
         };
         assert!(!queue.open(&info, 1));
         let source = queue.source(&info, Direction::ToService);
-        assert!(!queue.record(&source, 0, 1, b"bytes", false));
+        assert!(!queue.record(&source, 0, 1, Payload::copy_of(b"bytes"), false));
         assert!(queue.shared.abandoned.load(Ordering::Relaxed));
         assert_eq!(queue.shared.budget.all.now(), (0, 0));
         assert_eq!(queue.shared.flows.load(Ordering::Relaxed), 0);
@@ -579,7 +590,7 @@ mod tests {
             queue.source(&info, Direction::ToService)
         });
 
-        while queue.record(&log, 0, 1, &[7; 5_000], false) {}
+        while queue.record(&log, 0, 1, Payload::copy_of(&[7; 5_000]), false) {}
 
         assert!(queue.is_ahead(&log) && !queue.is_ahead(&alarms));
         assert!(queue.is_congested(&log) && !queue.is_congested(&alarms));
@@ -601,7 +612,7 @@ mod tests {
         });
         let let_in = |source: &StreamHandle| {
             (0..100)
-                .filter(|_| queue.record(source, 0, 1, &[7; 5_000], false))
+                .filter(|_| queue.record(source, 0, 1, Payload::copy_of(&[7; 5_000]), false))
                 .count()
         };
         assert_eq!(let_in(&flood), 10);

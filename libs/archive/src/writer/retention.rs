@@ -66,6 +66,10 @@ impl RetentionRules {
         }
     }
 
+    pub(super) fn has_durable(&self) -> bool {
+        self.others.durable || self.devices.values().any(|rule| rule.durable)
+    }
+
     #[must_use]
     pub fn of(&self, device: &str) -> &RetentionRule {
         self.devices.get(device).unwrap_or(&self.others)

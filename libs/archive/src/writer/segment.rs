@@ -9,21 +9,28 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use envelope::id::{DataKeyId, FlowId};
+use envelope::id::{FlowId, SegmentId};
 use envelope::segment::{
-    CommitMark, Entry, EntryBuffer, FlowOpened, RecordFields, SegmentFormat, SideCarKey, append,
+    CommitMark, Entry, FlowOpened, RecordFields, SegmentFormat, SegmentHeader, SideCarKey, Summary,
+    append,
 };
 use protocols::labels::MessageLabels;
 use sys::store_thread::StoreThread;
 
 use super::data_keys::ObjectKey;
-use super::limits::{COMMIT_BYTES, COMMIT_INTERVAL, COMMIT_KEYS, SEGMENT_KEYS, WRITE_BYTES};
+use super::disk_queue::StartedWrite;
+use super::limits::{
+    BLOCK_BYTES, COMMIT_BYTES, COMMIT_INTERVAL, COMMIT_KEYS, FIRST_COMMIT_BYTES, SEGMENT_KEYS,
+};
 use super::metrics;
 use super::open_segments::SharedOpenSegments;
 use super::origin::Origin;
 use super::runs::Runs;
-use super::segment_file::{NewSegment, SegmentFile, WriteError};
+use super::segment_file::{AfterWrite, NewSegment, SegmentFile, WriteError, WriteOutcome};
+use super::segment_index::SegmentIndex;
 use super::truncation::PendingTruncation;
+use super::unsynced::UnsyncedEntries;
+use super::write_guard::WriteGuard;
 
 /// Where segments are written: the archive or its spool.
 #[derive(Clone)]
@@ -34,6 +41,8 @@ pub(super) struct OutputFolder {
     /// A segment that has grown beyond this is followed by another.
     pub(super) segment_bytes: u64,
     pub(super) open: SharedOpenSegments,
+    pub(super) makes_indexes: bool,
+    pub(super) direct_io: bool,
 }
 
 /// What a new segment must know of the flows that are open.
@@ -43,7 +52,9 @@ pub(super) struct OpenFlows {
     pub(super) keys: Vec<Arc<SideCarKey>>,
 }
 
-/// The segment that is written to, and what is to be committed next.
+/// The segment that is written to, and what is not durable in it yet.
+///
+/// Whatever begins, ends or leaves a segment requires that all writes were finished.
 pub(super) struct SegmentWriter {
     folder: OutputFolder,
     /// Entries that were pending when it changed still have the former one.
@@ -52,18 +63,10 @@ pub(super) struct SegmentWriter {
     segment: Option<SegmentFile>,
     next_sequence: u64,
     runs: Runs,
-    /// Entries since the last commit.
-    pending: EntryBuffer,
-    /// The data keys of those entries.
-    pending_keys: Vec<Arc<SideCarKey>>,
-    pending_key_ids: HashSet<DataKeyId>,
-    /// Since when a commit is needed.
-    pending_since: Option<Instant>,
-    /// No pending entry is about an earlier time.
-    pending_from_ms: u64,
-    /// The largest commit since the last sweep, and the largest before that sweep.
-    peak_bytes: [usize; 2],
-    /// Whether the pending entries end with their mark.
+    /// Of the segment before the next one, if this writer has closed that.
+    last_summary: Option<Summary>,
+    entries: UnsyncedEntries,
+    /// Whether the entries end with their mark.
     marked: bool,
     truncation: Option<PendingTruncation>,
     /// Whether the segment is to end with the next commit, whatever its size.
@@ -87,12 +90,8 @@ impl SegmentWriter {
             segment: None,
             next_sequence,
             runs: Runs::default(),
-            pending: EntryBuffer::new(format),
-            pending_keys: Vec::new(),
-            pending_key_ids: HashSet::new(),
-            pending_since: None,
-            pending_from_ms: 0,
-            peak_bytes: [0; 2],
+            last_summary: None,
+            entries: UnsyncedEntries::new(format),
             marked: false,
             truncation: None,
             ending: false,
@@ -115,7 +114,7 @@ impl SegmentWriter {
     }
 
     pub(super) fn takes_records(&self) -> bool {
-        self.pending.format() != SegmentFormat::V1
+        self.entries.buffer.format() != SegmentFormat::V1
     }
 
     /// Ends the open segment at its last commit, without using its path. What is pending remains.
@@ -125,8 +124,9 @@ impl SegmentWriter {
             return Err(io::Error::other(message));
         }
 
-        if let Some(segment) = &mut self.segment {
-            segment.discard_uncommitted()?;
+        if let Some(segment) = &self.segment {
+            self.entries.take_back();
+            segment.discard_uncommitted(self.entries.has_blocks())?;
         }
         self.forget_segment();
         Ok(())
@@ -147,6 +147,7 @@ impl SegmentWriter {
     /// Sets where the next segment begins. A pending truncation is left to the caller.
     pub(super) fn continue_in(&mut self, folder: OutputFolder, next_sequence: u64) {
         self.truncation = None;
+        self.last_summary = None;
         self.folder = folder;
         self.next_sequence = next_sequence;
         self.release_closed();
@@ -155,8 +156,8 @@ impl SegmentWriter {
     /// Has the next commit begin a segment if none is open, even without entries. Format 1 has no
     /// such segments.
     pub(super) fn request_segment(&mut self) {
-        if self.segment.is_none() && self.format != SegmentFormat::V1 {
-            self.pending_since.get_or_insert_with(sys::clock::monotonic);
+        if self.segment.is_none() && self.format != SegmentFormat::V1 && self.is_clean() {
+            self.grown();
         }
     }
 
@@ -167,10 +168,13 @@ impl SegmentWriter {
             return;
         }
 
+        if let Some(segment) = self.segment.take() {
+            self.last_summary = segment.close();
+        }
         self.forget_segment();
         self.release_closed();
-        if self.pending.format() != self.format {
-            self.pending = EntryBuffer::new(self.format);
+        if self.entries.buffer.format() != self.format {
+            self.entries = UnsyncedEntries::new(self.format);
         }
     }
 
@@ -190,9 +194,10 @@ impl SegmentWriter {
     /// Appends an entry to the next commit.
     pub(super) fn append(&mut self, entry: &Entry<'_>) {
         if let Entry::Gap(_, gap) = entry {
-            self.pending_from_ms = self.pending_from_ms.min(gap.from_ms);
+            let from_ms = self.pending_from_ms().min(gap.from_ms);
+            self.entries.set_pending_from_ms(from_ms);
         }
-        self.pending.append(entry);
+        self.entries.buffer.append(entry);
         self.grown();
     }
 
@@ -203,7 +208,7 @@ impl SegmentWriter {
         key: &Arc<SideCarKey>,
         write: impl FnOnce(&mut Vec<u8>) -> bool,
     ) -> bool {
-        let is_appended = self.pending.append_with(write);
+        let is_appended = self.entries.buffer.append_with(write);
         if is_appended {
             self.grown_under(key);
         }
@@ -231,35 +236,32 @@ impl SegmentWriter {
             at_ms: origin.at_ms,
             complete,
         };
-        self.pending.append_record(run, &fields, plaintext);
+        self.entries.buffer.append_record(run, &fields, plaintext);
         self.grown_under(&key.wrapped);
         true
     }
 
     /// Encrypts the records that still wait for that.
     pub(super) fn seal(&mut self) {
-        self.pending.sealed();
+        self.entries.buffer.sealed();
     }
 
     /// Wipes the runs of ended leases, and frees memory that recent commits have not needed.
     pub(super) fn sweep(&mut self) {
         self.runs.end_unleased();
-
-        self.peak_bytes = [0, self.peak_bytes[0]];
-        if self.is_clean() {
-            self.clear_pending();
-        }
+        self.entries.sweep();
     }
 
     /// What is appended from now on was not recorded before `until_ms`.
     pub(super) fn note_appended_until(&mut self, until_ms: u64) {
-        if self.pending.is_empty() {
-            self.pending_from_ms = until_ms;
+        if self.due_at().is_none() {
+            self.entries.set_pending_from_ms(until_ms);
         }
     }
 
+    /// No entry of the next commit is about an earlier time.
     pub(super) fn pending_from_ms(&self) -> u64 {
-        self.pending_from_ms
+        self.entries.pending_from_ms()
     }
 
     /// Whether nothing more should be taken on before a commit.
@@ -269,44 +271,78 @@ impl SegmentWriter {
         let begins_early =
             self.segment.is_none() && self.folder.segment_bytes > COMMIT_BYTES as u64;
         let bytes_max = if begins_early {
-            WRITE_BYTES
+            FIRST_COMMIT_BYTES
         } else {
             COMMIT_BYTES
         };
-        self.pending.len() >= bytes_max
-            || self.pending_keys.len() >= COMMIT_KEYS
-            || self.pending.format() != self.format
+        self.pending_bytes() >= bytes_max
+            || self.entries.pending_keys() >= COMMIT_KEYS
+            || self.entries.buffer.format() != self.format
     }
 
+    /// The bytes of the next commit.
     pub(super) fn pending_bytes(&self) -> usize {
-        self.pending.len()
+        self.entries.pending_bytes()
     }
 
+    /// The bytes of the commits that were started, and are not finished.
+    pub(super) fn syncing_bytes(&self) -> usize {
+        self.entries.syncing_bytes()
+    }
+
+    /// Whether everything is durable.
     pub(super) fn is_clean(&self) -> bool {
-        self.pending_since.is_none()
+        self.entries.is_clean()
     }
 
+    /// When the next commit is due; `None` if none is needed.
     pub(super) fn due_at(&self) -> Option<Instant> {
-        Some(self.pending_since? + COMMIT_INTERVAL)
+        Some(self.entries.pending_since()? + COMMIT_INTERVAL)
     }
 
-    /// Whether [`write_ahead`](Self::write_ahead) would write now.
+    /// Whether a block is full, and the segment can take it ahead of its commit.
     pub(super) fn is_write_due(&self) -> bool {
-        let written = self.segment.as_ref().map(SegmentFile::written);
-        written.is_some_and(|written| self.pending.len() - written >= WRITE_BYTES)
+        self.segment.is_some() && self.entries.buffer.len() >= BLOCK_BYTES
     }
 
-    /// Writes ahead of the commit once there is enough, so that the disk works while more is
-    /// sealed.
-    pub(super) fn write_ahead(&mut self) -> io::Result<()> {
-        let is_due = self.is_write_due();
-        let Some(segment) = self.segment.as_mut().filter(|_| is_due) else {
-            return Ok(());
-        };
+    /// Whether the next commit neither begins nor ends a segment, so that it can be
+    /// [started](Self::start_commit).
+    pub(super) fn continues_segment(&self) -> bool {
+        self.segment.is_some() && !self.is_ending()
+    }
 
-        let write = |entries: &_| segment.write_ahead(entries, &self.pending_keys);
-        let written = self.pending.share_sealed(write);
-        written.map_err(|error| self.note_failure(error))
+    /// Starts the write that [is due](Self::is_write_due): the disk works while more is sealed.
+    pub(super) fn start_write_ahead(&mut self, guard: WriteGuard) -> StartedWrite {
+        self.start_write(AfterWrite::Continue, guard)
+    }
+
+    /// As [`commit`](Self::commit), without waiting, for a segment that is open.
+    pub(super) fn start_commit(&mut self, until_ms: u64, guard: WriteGuard) -> StartedWrite {
+        self.mark(until_ms);
+        let started = self.start_write(AfterWrite::Sync, guard);
+        self.entries.start_commit();
+        started
+    }
+
+    /// Takes the answer to the oldest write that was started.
+    ///
+    /// # Errors
+    ///
+    /// It has failed, and so have all later ones. Their entries are pending again.
+    pub(super) fn finish_write(&mut self, answer: io::Result<WriteOutcome>) -> io::Result<()> {
+        let segment = self.segment.as_mut().expect(HAS_SEGMENT);
+
+        match segment.finish_write(answer) {
+            Ok(None) => {}
+            Ok(Some(synced)) => metrics::commit(self.entries.confirm(), synced.took),
+            Err(error) => return Err(self.note_failure(error)),
+        }
+        Ok(())
+    }
+
+    /// The writes that were started are skipped, so their entries are pending again.
+    pub(super) fn take_back(&mut self) {
+        self.entries.take_back();
     }
 
     /// Makes everything that was appended durable. That includes what was recorded before
@@ -321,14 +357,7 @@ impl SegmentWriter {
         until_ms: u64,
         open_flows: impl FnOnce() -> OpenFlows,
     ) -> io::Result<()> {
-        self.object_counts.publish();
-
-        let begun = sys::clock::monotonic();
-        if !self.marked {
-            self.pending
-                .append(&Entry::Mark(CommitMark { at_ms: until_ms }));
-            self.marked = true;
-        }
+        self.mark(until_ms);
 
         if let Some(truncation) = self.truncation {
             let dir = self.folder.dir.clone();
@@ -336,62 +365,83 @@ impl SegmentWriter {
             self.truncation = None;
             self.release_closed();
         }
-        let committed = match &mut self.segment {
-            Some(segment) => {
-                let commit = |entries: &_| segment.commit(entries, &self.pending_keys);
-                self.pending.share_sealed(commit)
-            }
-            None => self.begin_segment(now_ms, open_flows()),
-        };
-        committed.map_err(|error| self.note_failure(error))?;
 
-        metrics::commit(self.pending.len(), begun.elapsed());
-        let is_large = self.pending.len() >= WRITE_BYTES;
-        self.clear_pending();
-        if self
-            .segment
-            .as_ref()
-            .is_some_and(|segment| self.ending || self.is_over(segment))
-        {
-            self.end_segment();
+        if self.segment.is_some() {
+            let started = self.start_commit(until_ms, WriteGuard::default());
+            self.finish_write(started.and_then(|call| call.wait(Duration::ZERO)))?;
+        } else {
+            let begun = self.begin_segment(now_ms, open_flows());
+            begun.map_err(|error| self.note_failure(error))?;
         }
-        if is_large {
-            self.folder.open.wake_follower();
+
+        if self.is_ending() {
+            self.end_segment();
         }
         Ok(())
     }
 
+    fn mark(&mut self, until_ms: u64) {
+        self.object_counts.publish();
+
+        if !std::mem::replace(&mut self.marked, true) {
+            let mark = CommitMark { at_ms: until_ms };
+            self.entries.buffer.append(&Entry::Mark(mark));
+        }
+    }
+
+    fn start_write(&mut self, after: AfterWrite, guard: WriteGuard) -> StartedWrite {
+        let segment = self.segment.as_mut().expect(HAS_SEGMENT);
+
+        if let Some(entries) = self.entries.end_block(segment.committed_bytes()) {
+            segment.add_to_index(entries);
+        }
+        segment.start_write(self.entries.start_write(), after, guard)
+    }
+
     fn begin_segment(&mut self, now_ms: u64, open_flows: OpenFlows) -> Result<(), WriteError> {
-        // Pending records may be of runs that began in a segment that had to be left.
-        let mut entries = self.pending.earlier_runs();
-        entries.extend_from_slice(self.pending.sealed());
+        let begun = sys::clock::monotonic();
+
+        let (mut entries, mut keys) = self.entries.for_new_segment();
         // The flows come after their entries: each `FlowOpened` has the state after those.
         for (flow, opened) in open_flows.flows {
             append(&mut entries, &Entry::FlowOpened(flow, opened));
         }
 
-        let mut keys = self.pending_keys.clone();
-        let mut ids = self.pending_key_ids.clone();
-        keys.extend(open_flows.keys.into_iter().filter(|key| {
-            // Each once, whether it came with an entry or with an open object.
-            ids.insert(key.data_key_id)
-        }));
+        // Each once, whether it came with an entry or with an open object.
+        let mut ids = HashSet::new();
+        keys.extend(open_flows.keys);
+        keys.retain(|key| ids.insert(key.data_key_id));
 
         let new = NewSegment {
             dir: self.folder.dir.clone(),
             sequence: self.next_sequence,
-            format: self.pending.format(),
-            created_ms: now_ms,
+            format: self.entries.buffer.format(),
+            header: SegmentHeader {
+                segment_id: SegmentId::random(),
+                created_ms: now_ms,
+            },
             entries,
             keys,
+            direct_io: self.folder.direct_io,
         };
-        self.segment = Some(SegmentFile::create(&self.folder.thread, new)?);
+        let index = SegmentIndex::new(&new.header, new.format, self.last_summary.as_ref());
+        let index = index.filter(|_| self.folder.makes_indexes);
+        let segment = SegmentFile::create(&self.folder.thread, new, index)?;
+
+        let committed = segment.committed_bytes();
+        let bytes = self.entries.confirm_in_new_segment(committed);
+        metrics::commit(bytes, begun.elapsed());
+
+        self.segment = Some(segment);
+        self.last_summary = None;
         self.next_sequence += 1;
         Ok(())
     }
 
     /// Leaves a segment whose content is unknown.
     fn note_failure(&mut self, error: WriteError) -> io::Error {
+        self.entries.take_back();
+
         match error {
             WriteError::NotWritten(error) => error,
             WriteError::Unconfirmed(error, truncation) => {
@@ -405,7 +455,9 @@ impl SegmentWriter {
     /// Runs end with their segment. Pending records take their slots into the next one.
     fn forget_segment(&mut self) {
         self.segment = None;
-        if self.pending.is_empty() {
+        self.entries.take_back();
+
+        if self.pending_bytes() == 0 {
             self.runs = Runs::default();
         } else {
             self.runs.end_all();
@@ -420,35 +472,27 @@ impl SegmentWriter {
         }
     }
 
-    /// Whether a segment is to be followed by another.
-    fn is_over(&self, segment: &SegmentFile) -> bool {
-        segment.committed_bytes() >= self.folder.segment_bytes
-            || segment.age() >= self.segment_age
-            || segment.added_keys() >= SEGMENT_KEYS
+    /// Whether the open segment is to be followed by another, once its entries are committed.
+    fn is_ending(&self) -> bool {
+        let unsynced_bytes = (self.syncing_bytes() + self.pending_bytes()) as u64;
+
+        self.segment.as_ref().is_some_and(|segment| {
+            self.ending
+                || segment.committed_bytes() + unsynced_bytes >= self.folder.segment_bytes
+                || segment.age() >= self.segment_age
+                || segment.added_keys() >= SEGMENT_KEYS
+        })
     }
 
     fn grown(&mut self) {
         self.marked = false;
-        self.pending_since.get_or_insert_with(sys::clock::monotonic);
+        self.entries.request_commit();
     }
 
     fn grown_under(&mut self, key: &Arc<SideCarKey>) {
-        if self.pending_key_ids.insert(key.data_key_id) {
-            self.pending_keys.push(key.clone());
-        }
+        self.entries.add_key(key);
         self.grown();
     }
-
-    fn clear_pending(&mut self) {
-        let [recent, earlier] = self.peak_bytes;
-        self.peak_bytes = [recent.max(self.pending.len()), earlier];
-
-        // A buffer grows by doubling.
-        let needed_bytes = self.peak_bytes[0].max(earlier).min(COMMIT_BYTES);
-        self.pending.clear(2 * needed_bytes);
-        self.pending_keys.clear();
-        self.pending_key_ids.clear();
-        self.pending_since = None;
-        self.marked = false;
-    }
 }
+
+const HAS_SEGMENT: &str = "a segment stays open while it is written";

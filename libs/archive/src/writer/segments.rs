@@ -6,8 +6,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::SyncSender;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
@@ -281,11 +280,6 @@ impl SegmentFolder {
     #[must_use]
     pub fn backpressure(&self) -> &Backpressure {
         &self.backpressure
-    }
-
-    /// Has the archive's thread send a message after each commit of a large transfer.
-    pub(crate) fn wake_after_large_commits(&self, job: Weak<SyncSender<()>>) {
-        self.open.set_follower(job);
     }
 
     #[must_use]

@@ -6,14 +6,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use envelope::id::FlowId;
+use sys::buffer::Buffer;
 
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::durable_reply::ReplyGate;
-use super::limits::PIECE_BYTES_MAX;
+use super::limits::{HANDED_OVER_BYTES_MIN, PIECE_BYTES_MAX};
 use super::metrics;
 use super::omitting_tap::OmittingTap;
 use super::pace::Pace;
+use super::payload::Payload;
 use super::queue::{QueueSender, StreamHandle};
 use crate::tap::{Direction, FlowInfo, FlowTaps, NullTap, PollReadable, Tap, TapFactory};
 
@@ -157,6 +159,23 @@ impl QueueTap {
         (self.source.flow, self.source.direction)
     }
 
+    fn record_piece(&mut self, piece: Payload) {
+        let at_ms = sys::clock::wall_ms();
+        let length = piece.bytes().len();
+        let must = self.stops.is_some();
+
+        if !self
+            .queue
+            .record(&self.source, self.offset, at_ms, piece, must)
+        {
+            metrics::dropped(length);
+        }
+        self.offset += length as u64;
+        if let Some(requested) = &self.requested {
+            requested.store(self.offset, Ordering::Release);
+        }
+    }
+
     fn end(&mut self, finished: bool) {
         if !std::mem::replace(&mut self.ended, true) {
             let (flow, direction) = self.of();
@@ -192,19 +211,19 @@ impl Tap for QueueTap {
     }
 
     fn record(&mut self, bytes: &[u8]) {
-        let at_ms = sys::clock::wall_ms();
-        let must = self.stops.is_some();
         for piece in bytes.chunks(PIECE_BYTES_MAX) {
-            if !self
-                .queue
-                .record(&self.source, self.offset, at_ms, piece, must)
-            {
-                metrics::dropped(piece.len());
-            }
-            self.offset += piece.len() as u64;
+            self.record_piece(Payload::copy_of(piece));
         }
-        if let Some(requested) = &self.requested {
-            requested.store(self.offset, Ordering::Release);
+    }
+
+    fn record_buffer(&mut self, buffer: &mut Buffer) {
+        // Its whole capacity counts in the queue.
+        let is_half_full = buffer.len() >= buffer.capacity() / 2;
+        if is_half_full && (HANDED_OVER_BYTES_MIN..=PIECE_BYTES_MAX).contains(&buffer.len()) {
+            self.record_piece(Payload::Own(std::mem::take(buffer)));
+        } else {
+            self.record(buffer.filled());
+            buffer.consume(buffer.len());
         }
     }
 

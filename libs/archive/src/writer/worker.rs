@@ -2,8 +2,10 @@
 //!
 //! One loop, in this order: a stalled disk is tried again and nothing else happens until it takes
 //! the commit; then the queue, flows that wait for a data key, timers, the commit, and sleep.
+//! Meanwhile the disk's thread writes what this one has sealed.
 
 mod commits;
+mod disk;
 mod waiting;
 
 use std::cmp::Reverse;
@@ -16,6 +18,7 @@ use envelope::segment::{Entry, Gap, GapCause, Range, Series};
 use protocols::protocol::Protocol;
 use tokio::sync::oneshot;
 
+use self::disk::Waiting;
 use super::backpressure::Backpressure;
 use super::data_keys::DataKeyProvider;
 use super::deferred::DeferredEvents;
@@ -116,12 +119,11 @@ impl Worker {
     /// does not take it is waited for at the end.
     pub(super) fn run(mut self, timeout: Duration) {
         while !self.receiver.stopping() {
-            if !self.stalled {
-                // From here on the disk may block this thread, which is then no longer idle.
-                self.backpressure.record_progress();
-            }
+            self.finish_writes(Waiting::AheadOfDisk);
+            // From here on the disk may block this thread, which is then no longer idle.
+            self.record_progress();
             self.sweep();
-            let is_moving = self.destination.follow(&mut self.writers);
+            let is_moving = self.follow_destination();
             if self.stalled {
                 self.stop_buffering();
                 std::thread::park_timeout(RETRY);
@@ -133,7 +135,7 @@ impl Worker {
             self.end_awaited();
             self.fire_timers();
             self.commit_if_due();
-            self.writers.for_each(SegmentWriter::end_old);
+            self.end_old_segments();
             if !busy && !is_moving {
                 self.sleep();
             }
@@ -142,6 +144,22 @@ impl Worker {
             && let Err(error) = self.destination.close(&mut self.writers)
         {
             tracing::error!(%error, "cannot mark the stop as clean: the next start records a gap");
+        }
+    }
+
+    /// Returns whether more of the spool is to be moved.
+    fn follow_destination(&mut self) -> bool {
+        if !self.destination.is_check_due() {
+            return false;
+        }
+        self.finish_writes(Waiting::ForAll);
+        self.destination.follow(&mut self.writers)
+    }
+
+    fn end_old_segments(&mut self) {
+        if self.writers.old_in() == Some(Duration::ZERO) {
+            self.finish_writes(Waiting::ForAll);
+            self.writers.for_each(SegmentWriter::end_old);
         }
     }
 
@@ -215,6 +233,7 @@ impl Worker {
     }
 
     fn change_segments(&mut self, request: SegmentRequest) {
+        self.finish_writes(Waiting::ForAll);
         match request {
             SegmentRequest::EndOpen => self.writers.for_each(SegmentWriter::end_segment),
             // The number is one of the archive, and the spool has its own.
@@ -291,7 +310,9 @@ impl Worker {
         self.next_sweep = now + SWEEP_INTERVAL;
 
         self.writers.for_each(SegmentWriter::sweep);
-        self.destination.note_series(&self.writers);
+        if !self.writers.is_writing() {
+            self.destination.note_series(&self.writers);
+        }
     }
 
     /// Writes of which devices whole flows were missed.

@@ -6,9 +6,12 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use envelope::segment::{RootHash, SegmentFormat, Series};
+use sys::store_thread::is_timeout;
 
 use super::WriterConfig;
-use super::limits::COMMIT_BYTES;
+use super::archive_folder::LockFileId;
+use super::disk_queue::DiskQueue;
+use super::limits::{AWAITED_UNSYNCED_BYTES_MAX, COMMIT_BYTES, UNSYNCED_BYTES_MAX};
 use super::segment::{OpenFlows, OutputFolder, SegmentWriter};
 use super::series::SeriesPlan;
 use super::truncation::PendingTruncation;
@@ -23,6 +26,8 @@ pub(super) struct SeriesWriters {
     writers: BTreeMap<Series, SegmentWriter>,
     /// Everything that was recorded before then had been appended at the last commit.
     appended_until_ms: u64,
+    disk: DiskQueue,
+    unsynced_bytes_max: usize,
 }
 
 /// The number of the newest segment of each series that a folder has.
@@ -45,6 +50,12 @@ impl SeriesWriters {
             newest: NewestSegments::default(),
             writers: BTreeMap::new(),
             appended_until_ms: since_ms,
+            disk: DiskQueue::new(),
+            unsynced_bytes_max: if settings.rules.has_durable() {
+                AWAITED_UNSYNCED_BYTES_MAX
+            } else {
+                UNSYNCED_BYTES_MAX
+            },
         };
         writers.continue_in(folder, newest);
         writers
@@ -68,6 +79,7 @@ impl SeriesWriters {
 
     /// Ends the open segments at their last commits. What is pending remains.
     pub(super) fn leave_segments(&mut self) -> io::Result<()> {
+        debug_assert!(!self.is_writing());
         self.writers
             .values_mut()
             .try_for_each(SegmentWriter::leave_segment)
@@ -142,7 +154,7 @@ impl SeriesWriters {
             .writers
             .iter()
             .map(|(series, writer)| (*series, writer));
-        all.filter(|(_, writer)| !writer.is_clean())
+        all.filter(|(_, writer)| writer.due_at().is_some())
     }
 
     pub(super) fn is_clean(&self) -> bool {
@@ -180,10 +192,58 @@ impl SeriesWriters {
         self.writers.values().any(SegmentWriter::is_write_due)
     }
 
-    pub(super) fn write_ahead(&mut self) -> io::Result<()> {
-        self.writers
-            .values_mut()
-            .try_for_each(SegmentWriter::write_ahead)
+    /// Whether writes were started, and are not [finished](Self::finish_write).
+    pub(super) fn is_writing(&self) -> bool {
+        !self.disk.is_empty()
+    }
+
+    /// Whether as much is unsynced as may be.
+    pub(super) fn is_ahead_of_disk(&self) -> bool {
+        let unsynced = |writer: &SegmentWriter| writer.syncing_bytes() + writer.pending_bytes();
+        self.writers.values().map(unsynced).sum::<usize>() >= self.unsynced_bytes_max
+    }
+
+    /// Starts the writes that are due. The folder must still have this lock file then.
+    pub(super) fn start_write_ahead(&mut self, lock: Option<LockFileId>) {
+        for (series, writer) in &mut self.writers {
+            if writer.is_write_due() {
+                let started = writer.start_write_ahead(self.disk.guard(lock));
+                self.disk.push(*series, started);
+            }
+        }
+    }
+
+    /// As [`commit`](Self::commit), without waiting, for a series whose segment continues.
+    pub(super) fn start_commit(&mut self, series: Series, until_ms: u64, lock: Option<LockFileId>) {
+        let mark_ms = self.begin_commit(series, until_ms);
+        let guard = self.disk.guard(lock);
+
+        let started = self.of(series).start_commit(mark_ms, guard);
+        self.disk.push(series, started);
+    }
+
+    /// Takes the result of the oldest write; `None` if there is none, or none without waiting.
+    /// After an error no write is left, and nothing is lost: commit again.
+    pub(super) fn finish_write(&mut self, waits: bool) -> Option<io::Result<()>> {
+        if waits {
+            // No record is to wait for the disk in plain text.
+            self.for_each(SegmentWriter::seal);
+        }
+        let (series, answer) = self.disk.pop(waits)?;
+
+        let finished = self.of(series).finish_write(answer);
+        if let Err(error) = &finished {
+            // After a timeout, any of them may have begun meanwhile.
+            let give_up = if is_timeout(error) {
+                SegmentWriter::abandon_segment
+            } else {
+                SegmentWriter::take_back
+            };
+            for series in self.disk.abandon() {
+                give_up(self.of(series));
+            }
+        }
+        Some(finished)
     }
 
     /// Commits one series. Everything that was recorded before `until_ms` has been appended, to
@@ -195,12 +255,8 @@ impl SeriesWriters {
         until_ms: u64,
         open_flows: impl FnOnce() -> OpenFlows,
     ) -> io::Result<()> {
-        self.appended_until_ms = until_ms;
-
-        // After a crash, the gaps of all series begin at the latest mark of any.
-        let others = self.uncommitted().filter(|(other, _)| *other != series);
-        let pending_from = others.map(|(_, writer)| writer.pending_from_ms());
-        let mark_ms = pending_from.fold(until_ms, u64::min);
+        debug_assert!(!self.is_writing());
+        let mark_ms = self.begin_commit(series, until_ms);
 
         let writer = self.of(series);
         if writer.is_clean() {
@@ -211,6 +267,16 @@ impl SeriesWriters {
         let newest = writer.next_sequence() - 1;
         self.newest.add(newest);
         Ok(())
+    }
+
+    /// Returns the time of the commit's mark. After a crash, the gaps of all series begin at the
+    /// latest mark of any. Commits that were started are durable before this one is written.
+    fn begin_commit(&mut self, series: Series, until_ms: u64) -> u64 {
+        self.appended_until_ms = until_ms;
+
+        let others = self.uncommitted().filter(|(other, _)| *other != series);
+        let pending_from = others.map(|(_, writer)| writer.pending_from_ms());
+        pending_from.fold(until_ms, u64::min)
     }
 }
 

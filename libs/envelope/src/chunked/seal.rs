@@ -49,16 +49,16 @@ impl ChunkSealer {
         if !self.pending.is_empty() {
             let missing = CHUNK_BYTES - self.pending.len();
             let (head, rest) = plaintext.split_at(missing.min(plaintext.len()));
-            self.pending.extend_from_slice(head);
-            plaintext = rest;
-            if self.pending.len() < CHUNK_BYTES {
+            if head.len() < missing {
+                self.pending.extend_from_slice(head);
                 return Ok(());
             }
-            self.seal_pending(out)?;
+            self.seal_pending(head, out)?;
+            plaintext = rest;
         }
         let mut chunks = plaintext.chunks_exact(CHUNK_BYTES);
         for chunk in &mut chunks {
-            self.seal_chunk(chunk, out)?;
+            self.seal_chunk([chunk, &[]], out)?;
         }
         self.pending.extend_from_slice(chunks.remainder());
         Ok(())
@@ -67,20 +67,21 @@ impl ChunkSealer {
     /// Appends the last chunk and returns the length of the whole plaintext.
     pub(crate) fn finish(mut self, out: &mut Vec<u8>) -> Result<u64, FormatError> {
         let len = self.number * CHUNK_BYTES as u64 + self.pending.len() as u64;
-        self.seal_pending(out)?;
+        self.seal_pending(&[], out)?;
         Ok(len)
     }
 
-    fn seal_pending(&mut self, out: &mut Vec<u8>) -> Result<(), FormatError> {
+    /// Seals what is pending and `more` as one chunk.
+    fn seal_pending(&mut self, more: &[u8], out: &mut Vec<u8>) -> Result<(), FormatError> {
         let mut pending = std::mem::take(&mut self.pending);
-        let sealed = self.seal_chunk(pending.expose(), out);
+        let sealed = self.seal_chunk([pending.expose(), more], out);
         pending.clear();
         // Reuse the allocation: the next partial chunk goes into it.
         self.pending = pending;
         sealed
     }
 
-    fn seal_chunk(&mut self, plaintext: &[u8], out: &mut Vec<u8>) -> Result<(), FormatError> {
+    fn seal_chunk(&mut self, parts: [&[u8]; 2], out: &mut Vec<u8>) -> Result<(), FormatError> {
         if self.number == CHUNKS_MAX {
             let max = CHUNKS_MAX * CHUNK_BYTES as u64;
             return Err(FormatError::TooLong {
@@ -90,8 +91,8 @@ impl ChunkSealer {
         }
         let start = out.len();
         // With capacity for the tag too, no reallocation can leave a copy of the plaintext behind.
-        out.reserve(plaintext.len() + TAG_BYTES);
-        out.extend_from_slice(plaintext);
+        out.reserve(parts[0].len() + parts[1].len() + TAG_BYTES);
+        parts.iter().for_each(|part| out.extend_from_slice(part));
         let tag = self.key.seal_chunk(self.number, &[], &mut out[start..]);
         out.extend_from_slice(&tag);
         self.number += 1;

@@ -1,4 +1,4 @@
-//! Collects the entries of one commit for the archive's writer, and seals its records.
+//! Collects entries for the archive's writer, and seals its records.
 //!
 //! A record waits here as plaintext, so that one system call draws the nonces of many. Two rules
 //! make that safe (ADR 0098):
@@ -14,6 +14,7 @@ use std::sync::Arc;
 use zeroize::Zeroize;
 
 use super::entry::{CHECKSUM_BYTES, Entry, checksum};
+use super::entry_block::{EntryBlock, RunEntry};
 use super::format::SegmentFormat;
 use super::item::append_entry;
 use super::run_key::RunSealer;
@@ -21,23 +22,18 @@ use super::run_record::{RECORD_HEADER_BYTES, RecordFields, RunRecord};
 use crate::aead::{NONCE_BYTES, RunKey, TAG_BYTES};
 use crate::{random, wipe, wire};
 
-/// The encoded entries of one commit, in either format. No method reveals plaintext.
+/// Encoded entries, in either format. No method reveals plaintext.
 pub struct EntryBuffer {
     format: SegmentFormat,
     bytes: Vec<u8>,
+    /// Where the first entry begins. What precedes it only aligns it.
+    start: usize,
     /// The records in `bytes` that are not sealed yet; at most [`WAITING_MAX`].
     waiting: Vec<WaitingRecord>,
     /// The runs that have a record in `bytes`, by slot.
     runs: BTreeMap<u16, RunEntry>,
     /// An entry is encoded here first, to learn whether `bytes` must grow for it.
     scratch: Vec<u8>,
-}
-
-/// Where the entry of a run was appended.
-enum RunEntry {
-    InBuffer,
-    /// In an earlier commit, as these bytes.
-    Earlier(Arc<[u8]>),
 }
 
 impl EntryBuffer {
@@ -47,6 +43,7 @@ impl EntryBuffer {
         Self {
             format,
             bytes: Vec::new(),
+            start: 0,
             waiting: Vec::new(),
             runs: BTreeMap::new(),
             scratch: Vec::new(),
@@ -62,13 +59,13 @@ impl EntryBuffer {
     /// Returns the length of its entries, which sealing does not change.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.bytes.len()
+        self.bytes.len() - self.start
     }
 
     /// Returns whether it has no entry.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.bytes.is_empty()
+        self.len() == 0
     }
 
     /// Appends an entry that both formats have.
@@ -138,40 +135,37 @@ impl EntryBuffer {
     /// change, so a write that is repeated writes the same.
     pub fn sealed(&mut self) -> &[u8] {
         self.seal();
-        &self.bytes
+        &self.bytes[self.start..]
     }
 
-    /// As [`sealed`](Self::sealed), for another thread. The entries are copied only if that still
-    /// has them when `work` returns.
-    pub fn share_sealed<T>(&mut self, work: impl FnOnce(&Arc<Vec<u8>>) -> T) -> T {
-        self.seal();
-
-        let shared = Arc::new(std::mem::take(&mut self.bytes));
-        let result = work(&shared);
-        self.bytes = Arc::unwrap_or_clone(shared);
-        result
-    }
-
-    /// Returns the encoded entries of the runs that have a record here, and began before the last
-    /// [`clear`](Self::clear). In a new segment they must precede the buffer's entries.
+    /// Returns the encoded entries of the runs that have a record here, and began before it was
+    /// last emptied. In a new segment they must precede the buffer's entries.
     #[must_use]
     pub fn earlier_runs(&self) -> Vec<u8> {
-        let mut entries = Vec::new();
-        for run in self.runs.values() {
-            if let RunEntry::Earlier(entry) = run {
-                entries.extend_from_slice(entry);
-            }
-        }
-        entries
+        Vec::from_iter(self.runs.values().filter_map(RunEntry::earlier)).concat()
     }
 
-    /// Removes all entries, and frees the memory beyond `capacity_max` bytes.
+    /// Seals the records that wait, and takes all entries out. The next ones follow what `memory`
+    /// has, which is no entry.
     ///
-    /// A run's entry is appended only once. So a caller that did not write the entries must not
-    /// continue their runs.
+    /// A run's entry is appended only once. So a caller that does not write the block must not
+    /// continue its runs.
+    pub fn take_block(&mut self, memory: Vec<u8>) -> EntryBlock {
+        self.seal();
+        self.scratch = Vec::new();
+
+        EntryBlock {
+            start: std::mem::replace(&mut self.start, memory.len()),
+            bytes: std::mem::replace(&mut self.bytes, memory),
+            runs: std::mem::take(&mut self.runs),
+        }
+    }
+
+    /// Discards all entries, and frees the memory beyond `capacity_max` bytes.
     pub fn clear(&mut self, capacity_max: usize) {
         self.wipe_waiting();
         self.runs.clear();
+        self.start = 0;
         self.bytes.clear();
         self.bytes.shrink_to(capacity_max);
         self.scratch.shrink_to(capacity_max);
@@ -182,7 +176,7 @@ impl EntryBuffer {
         if run.records == 0 {
             self.reserve(run.entry.len());
             self.bytes.extend_from_slice(&run.entry);
-            self.runs.insert(run.slot, RunEntry::InBuffer);
+            self.runs.insert(run.slot, RunEntry::InBlock);
         } else {
             let earlier = || RunEntry::Earlier(Arc::clone(&run.entry));
             self.runs.entry(run.slot).or_insert_with(earlier);

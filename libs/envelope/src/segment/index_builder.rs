@@ -1,10 +1,9 @@
-//! Makes the index of a segment while its entries are read in order. Called by the gateway of the
-//! archive.
+//! Makes the index of a segment while its entries are written or read in order.
 
 use std::collections::HashMap;
 
 use super::body::FlowOpened;
-use super::entry::{Entry, Fragment, append_checksum};
+use super::entry::{self, Entry, Fragment, append_checksum};
 use super::format::SegmentFormat;
 use super::header::SegmentHeader;
 use super::index::{INDEX_BYTES_MAX, INDEX_ID_BYTES, IndexHeader};
@@ -14,6 +13,7 @@ use super::root::RootHasher;
 use super::run::RunHeader;
 use super::run_record::RunRecord;
 use super::summary::{DeviceShare, OpenObject, SUMMARY_ITEMS_MAX, Summary};
+use crate::FormatError;
 use crate::context::reserved;
 use crate::id::{FlowId, ObjectId};
 use crate::object::Prologue;
@@ -21,6 +21,7 @@ use crate::object::Prologue;
 /// What is known of a segment so far.
 #[derive(Debug)]
 pub struct IndexBuilder {
+    format: SegmentFormat,
     summary: Summary,
     root: RootHasher,
     /// Places in the summary's devices.
@@ -71,6 +72,7 @@ impl IndexBuilder {
             open: Vec::new(),
         };
         let mut builder = Self {
+            format,
             summary,
             root: RootHasher::new(header, format),
             device_indexes: HashMap::new(),
@@ -90,26 +92,66 @@ impl IndexBuilder {
 
     /// Takes the next entry, which begins at `offset` of the segment; `bytes` are all of it.
     pub fn item(&mut self, offset: u64, bytes: &[u8], item: &Item<'_>) {
+        self.root.push(bytes);
+        self.note_item(offset, bytes, item);
+    }
+
+    /// As [`item`](Self::item), for an entry that both formats have.
+    pub fn entry(&mut self, offset: u64, bytes: &[u8], entry: &Entry<'_>) {
+        self.root.push(bytes);
+        self.note_entry(offset, bytes, entry);
+    }
+
+    /// Takes whole entries that the caller has just encoded, so their checksums are not compared.
+    ///
+    /// # Errors
+    ///
+    /// When the bytes are anything else. The builder is of no use then.
+    pub fn encoded(&mut self, mut offset: u64, mut entries: &[u8]) -> Result<(), FormatError> {
+        let is_one_hash = self.format != SegmentFormat::V1;
+        if is_one_hash {
+            self.root.push(entries);
+        }
+
+        while !entries.is_empty() {
+            let length = Item::measure(self.format, entries)?;
+            let (bytes, rest) = length
+                .and_then(|length| entries.split_at_checked(length))
+                .ok_or(FormatError::Truncated { what: entry::WHAT })?;
+            if !is_one_hash {
+                self.root.push(bytes);
+            }
+
+            self.note_item(offset, bytes, &Item::parse(self.format, bytes)?);
+            offset += bytes.len() as u64;
+            entries = rest;
+        }
+        Ok(())
+    }
+
+    /// Frees the memory of an outline that is longer than `bytes_max`, if the first
+    /// `segment_bytes` of the segment need none. If the whole segment does, it gets no index.
+    pub fn limit_unneeded_outline(&mut self, segment_bytes: u64, bytes_max: usize) {
+        self.outline.limit_unneeded(segment_bytes, bytes_max);
+    }
+
+    fn note_item(&mut self, offset: u64, bytes: &[u8], item: &Item<'_>) {
         // Runs and records are outlined even if they are damage, so that a reader of the outline
         // reports the same as a reader of the segment.
         match item {
-            Item::Entry(entry) => self.entry(offset, bytes, entry),
+            Item::Entry(entry) => self.note_entry(offset, bytes, entry),
             Item::Run(run) => {
-                self.root.push(bytes);
                 self.run(offset, run);
                 self.outline.entry(offset, bytes);
             }
             Item::Record(record) => {
-                self.root.push(bytes);
                 self.record(record);
                 self.outline.record(offset, bytes);
             }
         }
     }
 
-    /// As [`item`](Self::item), for an entry that both formats have.
-    pub fn entry(&mut self, offset: u64, bytes: &[u8], entry: &Entry<'_>) {
-        self.root.push(bytes);
+    fn note_entry(&mut self, offset: u64, bytes: &[u8], entry: &Entry<'_>) {
         match entry {
             Entry::Fragment(fragment) => {
                 let prologue_bytes = self.fragment(offset, fragment);
@@ -146,7 +188,7 @@ impl IndexBuilder {
     }
 
     /// Gives summary and index of a segment of `segment_bytes`; no index when it would be too
-    /// large.
+    /// large, or lacks [its outline](Self::limit_unneeded_outline).
     #[must_use]
     pub fn finish(mut self, segment_bytes: u64) -> (Summary, Option<Vec<u8>>) {
         self.summary.segment_bytes = segment_bytes;
@@ -156,7 +198,9 @@ impl IndexBuilder {
         self.summary.open.sort_unstable_by_key(|open| open.object);
         self.begins.sort_unstable();
 
-        let (layout, outline) = self.outline.finish(segment_bytes);
+        let Some((layout, outline)) = self.outline.finish(segment_bytes) else {
+            return (self.summary, None);
+        };
         let items = self.summary.devices.len().max(self.summary.open.len());
         let large = outline.len() + self.begins.len() * INDEX_ID_BYTES;
         if items > SUMMARY_ITEMS_MAX || large > INDEX_BYTES_MAX / 4 * 3 {

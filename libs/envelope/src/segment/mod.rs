@@ -23,8 +23,11 @@
 //! [`EntryBuffer`] writes both formats and [`Item`] reads them. [`append`] and [`decode`] know only
 //! format 1.
 
+#[cfg(target_arch = "x86_64")]
+mod blake3_avx2;
 mod body;
 mod entry;
+mod entry_block;
 mod entry_buffer;
 mod format;
 mod header;
@@ -51,6 +54,7 @@ pub use entry::{
     CHECKSUM_BYTES, ENTRY_HEADER_BYTES, Entry, EntryHeader, EntryKind, Flags, Fragment, append,
     append_fragment, checksum, decode,
 };
+pub use entry_block::EntryBlock;
 pub use entry_buffer::EntryBuffer;
 pub use format::{RootHash, SegmentFormat};
 pub use header::{SEGMENT_HEADER_BYTES, SegmentHeader};

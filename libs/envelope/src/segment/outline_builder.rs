@@ -15,18 +15,26 @@ use super::run_record::RECORD_HEADER_BYTES;
 #[derive(Debug)]
 pub(super) struct OutlineBuilder {
     format: SegmentFormat,
-    /// `None` once it has exceeded the limit of format 2.
-    full: Option<Vec<u8>>,
+    full: FullOutline,
     gaps: Vec<u8>,
     /// The length of all entries of fragments.
     fragment_bytes: u64,
+}
+
+#[derive(Debug)]
+enum FullOutline {
+    Growing(Vec<u8>),
+    /// It has exceeded the limit of format 2.
+    TooLong,
+    /// It was freed while it seemed unneeded.
+    Freed,
 }
 
 impl OutlineBuilder {
     pub(super) fn new(format: SegmentFormat) -> Self {
         Self {
             format,
-            full: Some(Vec::new()),
+            full: FullOutline::Growing(Vec::new()),
             gaps: Vec::new(),
             fragment_bytes: 0,
         }
@@ -55,22 +63,39 @@ impl OutlineBuilder {
         });
     }
 
-    pub(super) fn finish(self, segment_bytes: u64) -> (Layout, Vec<u8>) {
-        let is_mostly_fragments = 2 * self.fragment_bytes >= segment_bytes;
-        match self.full {
-            Some(full) if self.format == SegmentFormat::V1 => (Layout::V1, full),
-            Some(full) if is_mostly_fragments => (Layout::V2Full, full),
-            Some(_) | None => (Layout::V2GapsOnly, self.gaps),
+    pub(super) fn limit_unneeded(&mut self, segment_bytes: u64, bytes_max: usize) {
+        let is_long = matches!(&self.full, FullOutline::Growing(full) if full.len() > bytes_max);
+        if is_long && !self.needs_full(segment_bytes) {
+            self.full = FullOutline::Freed;
         }
     }
 
+    /// `None` if the segment needs the outline that was freed.
+    pub(super) fn finish(self, segment_bytes: u64) -> Option<(Layout, Vec<u8>)> {
+        let needs_full = self.needs_full(segment_bytes);
+        match self.full {
+            FullOutline::Growing(full) if self.format == SegmentFormat::V1 => {
+                Some((Layout::V1, full))
+            }
+            FullOutline::Growing(full) if needs_full => Some((Layout::V2Full, full)),
+            FullOutline::Freed if needs_full => None,
+            FullOutline::Growing(_) | FullOutline::TooLong | FullOutline::Freed => {
+                Some((Layout::V2GapsOnly, self.gaps))
+            }
+        }
+    }
+
+    fn needs_full(&self, segment_bytes: u64) -> bool {
+        self.format == SegmentFormat::V1 || 2 * self.fragment_bytes >= segment_bytes
+    }
+
     fn extend_full(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
-        let Some(full) = &mut self.full else {
+        let FullOutline::Growing(full) = &mut self.full else {
             return;
         };
         write(full);
         if self.format != SegmentFormat::V1 && full.len() > FULL_BYTES_MAX {
-            self.full = None;
+            self.full = FullOutline::TooLong;
         }
     }
 }

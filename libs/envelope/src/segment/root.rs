@@ -4,6 +4,8 @@ use std::fmt;
 
 use ring::digest::{Context, SHA256};
 
+#[cfg(target_arch = "x86_64")]
+use super::blake3_avx2::Blake3Avx2;
 use super::format::{RootHash, SegmentFormat};
 use super::header::SegmentHeader;
 use super::merkle::{self, MerkleRoot, MerkleTree};
@@ -20,6 +22,18 @@ enum State {
     Tree(MerkleTree),
     Sha256(Box<Context>),
     Blake3(Box<AlignedBlake3>),
+    #[cfg(target_arch = "x86_64")]
+    Blake3Avx2(Blake3Avx2),
+}
+
+impl State {
+    fn blake3() -> Self {
+        #[cfg(target_arch = "x86_64")]
+        if let Some(hasher) = Blake3Avx2::new().filter(|_| Blake3Avx2::is_needed()) {
+            return Self::Blake3Avx2(hasher);
+        }
+        Self::Blake3(Box::default())
+    }
 }
 
 impl RootHasher {
@@ -29,18 +43,20 @@ impl RootHasher {
         let mut hasher = Self(match format {
             SegmentFormat::V1 => State::Tree(MerkleTree::default()),
             SegmentFormat::V2(RootHash::Sha256) => State::Sha256(Box::new(Context::new(&SHA256))),
-            SegmentFormat::V2(RootHash::Blake3) => State::Blake3(Box::default()),
+            SegmentFormat::V2(RootHash::Blake3) => State::blake3(),
         });
         hasher.push(&header.encode_as(format));
         hasher
     }
 
-    /// Adds the next entry, including its checksum.
+    /// Adds the next entry, including its checksum. In format 2 it may be several.
     pub fn push(&mut self, entry_bytes: &[u8]) {
         match &mut self.0 {
             State::Tree(tree) => tree.push(entry_bytes),
             State::Sha256(context) => context.update(entry_bytes),
             State::Blake3(hasher) => hasher.update(entry_bytes),
+            #[cfg(target_arch = "x86_64")]
+            State::Blake3Avx2(hasher) => hasher.update(entry_bytes),
         }
     }
 
@@ -51,6 +67,8 @@ impl RootHasher {
             State::Tree(tree) => tree.root(),
             State::Sha256(context) => merkle::finish(*context),
             State::Blake3(hasher) => hasher.finish(),
+            #[cfg(target_arch = "x86_64")]
+            State::Blake3Avx2(hasher) => hasher.finish(),
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Makes the index of a closed segment by reading it once, out of the page cache, which it then
-//! leaves.
+//! Reads a closed segment for its index, if its writer has stored none: after a crash, a failed
+//! sync or a spool, and in format 1.
 
-use std::io;
 use std::path::Path;
 
-use envelope::segment::{Summary, index_name, segment_name};
+use envelope::segment::{Summary, segment_name};
 
-use crate::reader::{Index, SegmentScan, differs_from_ledger, scan};
+use crate::reader::{Index, differs_from_ledger, scan};
+use crate::writer::store_index;
 
 /// What a segment holds, as far as it can be read.
 pub(super) struct SegmentContent {
@@ -15,13 +15,11 @@ pub(super) struct SegmentContent {
 }
 
 /// Answers what segment `sequence` holds, and makes its index where there is none that can be used;
-/// `None` when the segment cannot be read. `before` is the segment before, and `followed` a scan
-/// that began while the segment was open.
+/// `None` when the segment cannot be read. `before` is the segment before.
 pub(super) fn content(
     dir: &Path,
     sequence: u64,
     before: Option<&Summary>,
-    followed: Option<SegmentScan>,
 ) -> Option<SegmentContent> {
     if let Ok(Some(index)) = Index::open(dir, sequence) {
         return Some(SegmentContent {
@@ -31,7 +29,7 @@ pub(super) fn content(
     }
 
     let file = segment_name(sequence);
-    let scanned = match followed.map_or_else(|| scan(dir, sequence, before), Ok) {
+    let scanned = match scan(dir, sequence, before) {
         Ok(scanned) => scanned,
         Err(error) => {
             tracing::error!(
@@ -63,7 +61,9 @@ pub(super) fn content(
         });
     }
 
-    let written = scanned.index.map(|index| store(dir, sequence, &index));
+    let written = scanned
+        .index
+        .map(|index| store_index(dir, sequence, &index));
     if let Some(Err(error)) = written {
         tracing::warn!(sequence, %error, "a segment has no index: the next start makes it");
     }
@@ -71,12 +71,4 @@ pub(super) fn content(
         summary: scanned.summary,
         is_damaged: scanned.damaged_at.is_some(),
     })
-}
-
-/// An index can be large and is made again, so it must not use the reserve of the gateway's state.
-fn store(dir: &Path, sequence: u64, index: &[u8]) -> io::Result<()> {
-    if sys::disk::Space::of(dir).is_ok_and(|space| space.free_bytes < index.len() as u64) {
-        return Err(io::ErrorKind::StorageFull.into());
-    }
-    sys::file::write_atomic(&dir.join(index_name(sequence)), index, 0o600)
 }

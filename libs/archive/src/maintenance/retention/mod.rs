@@ -1,6 +1,6 @@
-//! Indexes closed segments, enters them into the archive's ledger, signs them with a key of the
-//! KMS, deletes them once everything in them has expired, and reports when a capacity is used up
-//! (ADR 0031).
+//! Indexes closed segments that the writer could not, enters all into the archive's ledger, signs
+//! them with a key of the KMS, deletes them once everything in them has expired, and reports when a
+//! capacity is used up (ADR 0031).
 //!
 //! ```text
 //! closed segment ──▶ index ──▶ catalog: whose, how much, when ──▶ expired, not held ──▶ delete
@@ -15,7 +15,6 @@ mod catalog;
 mod damaged;
 mod delete;
 mod expiry;
-mod follow;
 mod index;
 mod indexer;
 mod ledger;
@@ -83,10 +82,8 @@ pub fn start<K: Kms + 'static>(
     sign_with: Option<String>,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
 ) -> io::Result<RunningJob> {
-    let job = RunningJob::start("retention", Some(&segments), |stopped| {
+    RunningJob::start("retention", Some(&segments), |stopped| {
         let signer = sign_with.map(|key| Signer::new(kms(stopped), key));
         RetentionWorker::new(segments.clone(), clock, clock_is_right, signer)
-    })?;
-    segments.wake_after_large_commits(job.waker());
-    Ok(job)
+    })
 }

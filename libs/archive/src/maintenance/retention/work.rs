@@ -75,7 +75,6 @@ impl Worker for RetentionWorker {
         if !self.segments.is_maintainable() {
             // Its open files are of no use once the disk is mounted again.
             self.deletion_log = None;
-            self.indexer.close_files();
             return PAUSE;
         }
         if self.segments.open_segments().is_none() {
@@ -191,10 +190,6 @@ impl RetentionWorker {
             return Ok(true);
         }
 
-        // All closed segments are in the catalog now. An open one that a large transfer is filling
-        // is read ahead, so that little is left to index when it closes.
-        let has_more_to_index = self.indexer.follow(self.segments.dir());
-
         // A segment is entered as closed before it is entered as deleted. But only a deletion frees
         // space on a full disk: it does not wait for an entry that fails.
         //
@@ -215,7 +210,7 @@ impl RetentionWorker {
         let has_more_to_delete = expired?;
         let has_more_to_enter = entered?;
         let has_more_to_sign = self.sign_next();
-        Ok(has_more_to_sign || has_more_to_delete || has_more_to_enter || has_more_to_index)
+        Ok(has_more_to_sign || has_more_to_delete || has_more_to_enter)
     }
 
     /// Checks the files of the damaged segments if that is due; returns whether one was replaced.
@@ -489,7 +484,7 @@ impl RetentionWorker {
         }
 
         let stamp = SegmentStamp::of(dir, sequence);
-        let Some(content) = index::content(dir, sequence, None, None) else {
+        let Some(content) = index::content(dir, sequence, None) else {
             if self.segments.has(sequence)? {
                 self.damaged.insert(sequence, stamp);
             }

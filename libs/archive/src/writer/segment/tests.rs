@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use envelope::context::EncryptionContext;
+use envelope::id::DataKeyId;
 use envelope::segment::{Item, Series, SideCar, segment_name, side_car_name};
 
 use super::*;
@@ -16,6 +17,8 @@ fn writer(dir: &Path, format: SegmentFormat) -> SegmentWriter {
         thread: StoreThread::inline(),
         segment_bytes: u64::MAX,
         open: SharedOpenSegments::default(),
+        makes_indexes: true,
+        direct_io: true,
     };
     SegmentWriter::new(folder, 1, format, Duration::MAX)
 }
@@ -130,7 +133,7 @@ fn only_a_large_segment_is_begun_before_a_commit_is_full() {
             let mut writer = writer(dir.path(), format);
             writer.folder.segment_bytes = segment_bytes;
             writer.append_sealed(&key(1), |out| {
-                out.resize(WRITE_BYTES, 0);
+                out.resize(FIRST_COMMIT_BYTES, 0);
                 true
             });
             assert_eq!(writer.is_full(), is_early);

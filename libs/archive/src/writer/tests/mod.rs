@@ -1,6 +1,7 @@
 //! The archive from tap to disk and back through the client library's reader.
 
 mod damage;
+mod disk_thread;
 mod durability;
 mod durable;
 mod exchanges;

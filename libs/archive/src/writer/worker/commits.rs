@@ -5,15 +5,15 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use envelope::segment::Series;
-use sys::store_thread::is_timeout;
 use tokio::sync::oneshot;
 
 use super::Worker;
-use crate::writer::drop_cause::DropCause;
+use super::disk::Waiting;
 use crate::writer::flow::ArchivedFlow;
 use crate::writer::limits::AWAITED_COMMIT_BYTES;
 use crate::writer::queue::CommitRequest;
 use crate::writer::segment::{OpenFlows, SegmentWriter};
+use crate::writer::write_guard::is_archive_away;
 
 impl Worker {
     /// Whether durable devices wait, enough was sealed since the last commit, and no other is about
@@ -54,12 +54,17 @@ impl Worker {
     }
 
     pub(super) fn write_ahead(&mut self) {
-        let written = if self.writers.is_write_due() {
-            self.prepare().and_then(|()| self.writers.write_ahead())
+        self.note_hung_disk();
+        if self.stalled || !self.writers.is_write_due() {
+            return;
+        }
+
+        if self.destination.is_prepared() {
+            self.writers.start_write_ahead(self.destination.lock_file());
+            self.finish_writes(Waiting::AheadOfDisk);
         } else {
-            Ok(())
-        };
-        self.disk_answered(written);
+            self.commit_all();
+        }
     }
 
     pub(super) fn commit_if_due(&mut self) {
@@ -67,17 +72,43 @@ impl Worker {
             return;
         }
         self.note_missed();
-        if self.writers.is_full() || !self.flushes.is_empty() {
+        if !self.flushes.is_empty() {
             self.commit_all();
             return;
         }
 
         let now = sys::clock::monotonic();
-        let is_due = |due_at: Option<Instant>| due_at.is_some_and(|due_at| due_at <= now);
-        if is_due(self.writers.due_at()) || !self.answers.is_empty() {
-            let committed = self.commit_each(|writer| is_due(writer.due_at()));
+        let is_full = self.writers.is_full();
+        let is_due = |due_at: Option<Instant>| due_at.is_some_and(|at| is_full || at <= now);
+        if !is_full && !is_due(self.writers.due_at()) && self.answers.is_empty() {
+            return;
+        }
+
+        let is_writer_due = |writer: &SegmentWriter| is_due(writer.due_at());
+        if self.may_start_commits(is_writer_due) {
+            self.start_commits(is_writer_due);
+        } else {
+            let committed = self.commit_each(is_writer_due);
             self.disk_answered(committed);
         }
+    }
+
+    /// Whether this thread need not wait for the commits: no answer does, and no segment changes.
+    fn may_start_commits(&self, is_due: impl Fn(&SegmentWriter) -> bool) -> bool {
+        let mut due = self.writers.uncommitted().filter(|(_, it)| is_due(it));
+        self.answers.is_empty()
+            && self.destination.is_prepared()
+            && due.all(|(_, writer)| writer.continues_segment())
+    }
+
+    fn start_commits(&mut self, is_due: impl Fn(&SegmentWriter) -> bool) {
+        let until_ms = self.appended_until_ms();
+        let lock = self.destination.lock_file();
+
+        for series in self.commit_order(is_due) {
+            self.writers.start_commit(series, until_ms, lock);
+        }
+        self.left_pending_bytes = self.writers.pending_bytes();
     }
 
     /// Only this ends a stall: one series that can be written proves nothing of the others.
@@ -105,7 +136,7 @@ impl Worker {
     fn commit_each(&mut self, is_due: impl Fn(&SegmentWriter) -> bool) -> io::Result<()> {
         match self.commit_each_once(&is_due) {
             // The second attempt goes to the spool. A stop has no time left for a later one.
-            Err(error) if is_timeout(&error) => self.commit_each_once(&is_due),
+            Err(error) if is_archive_away(&error) => self.commit_each_once(&is_due),
             committed => committed,
         }
     }
@@ -146,10 +177,11 @@ impl Worker {
         Ok(())
     }
 
-    /// Precedes each write. The disk may then fail or hang, and no record is to wait for it in
-    /// plain text.
+    /// Precedes each write that is waited for. The disk may then fail or hang, and no record is to
+    /// wait for it in plain text.
     fn prepare(&mut self) -> io::Result<()> {
         self.writers.for_each(SegmentWriter::seal);
+        self.try_finish_writes(Waiting::ForAll)?;
         self.destination.prepare(&mut self.writers)
     }
 
@@ -159,36 +191,6 @@ impl Worker {
         let buffered_ms = self.buffering.first().map(|(at_ms, _)| *at_ms);
         let held = self.waiting.oldest_ms().into_iter().chain(buffered_ms);
         held.fold(self.receiver.taken_until_ms(), u64::min)
-    }
-
-    /// Notes whether the disk took what was written.
-    fn disk_answered(&mut self, answer: io::Result<()>) -> bool {
-        match answer {
-            Ok(()) => {
-                if self.stalled {
-                    tracing::info!("the archive can be written again");
-                }
-                self.stalled = false;
-                self.note_hung_disk();
-                true
-            }
-            Err(error) => {
-                if !self.stalled {
-                    tracing::error!(%error, "the archive cannot be written; it is tried again");
-                }
-                self.stalled = true;
-                self.drop_cause = DropCause::Disk;
-                self.backpressure.record_failure();
-                false
-            }
-        }
-    }
-
-    /// A disk that hangs returns no error, and takes the bytes in the end.
-    fn note_hung_disk(&mut self) {
-        if self.backpressure.is_late() {
-            self.drop_cause = DropCause::Disk;
-        }
     }
 }
 

@@ -8,6 +8,7 @@ use common::ids::DeviceId;
 use envelope::id::FlowId;
 
 use super::Worker;
+use super::disk::Waiting;
 use crate::writer::flow::StreamEvent;
 use crate::writer::limits::{KEY_TIMEOUT, RECHECK_INTERVAL};
 use crate::writer::metrics;
@@ -121,9 +122,8 @@ impl Worker {
                 self.commit_all();
             }
             // A large backlog is no sign of a disk that hangs.
-            if !self.stalled {
-                self.backpressure.record_progress();
-            }
+            self.finish_writes(Waiting::AheadOfDisk);
+            self.record_progress();
         }
         true
     }

@@ -104,28 +104,32 @@ fn the_key_of_an_ended_run_is_dropped_once_its_records_are_sealed() {
 }
 
 #[test]
-fn a_commit_opens_in_a_new_segment_after_its_earlier_runs() {
+fn blocks_open_in_a_new_segment_after_their_earlier_runs() {
     let key = DeviceKey::new("mon-1");
     let mut continued = key.run(0);
     let mut buffer = EntryBuffer::new(V2);
     buffer.append_record(&mut continued, &FIELDS, MESSAGE);
     buffer.append_record(&mut key.run(1), &FIELDS, MESSAGE);
-    assert!(buffer.earlier_runs().is_empty());
-    buffer.sealed();
-    buffer.clear(0);
-    assert_eq!(buffer.bytes.capacity(), 0);
+    let first = Arc::new(buffer.take_block(b"padding".to_vec()));
+    assert_eq!(EntryBlock::join(&[Arc::clone(&first)]), first.entries());
+    assert!(buffer.is_empty());
 
     let mut new = key.run(2);
-    for _ in 0..2 {
+    let blocks = [(); 2].map(|()| {
         buffer.append_record(&mut continued, &FIELDS, b"old");
         buffer.append_record(&mut new, &FIELDS, b"new");
-    }
+        assert!(buffer.earlier_runs().starts_with(&continued.entry));
+        Arc::new(buffer.take_block(Vec::new()))
+    });
     drop(continued);
-    assert!(key.open(buffer.sealed()).is_err());
+    assert!(key.open(blocks[0].entries()).is_err());
 
-    let mut moved = buffer.earlier_runs();
-    assert_eq!(items(&moved).len(), 1, "the idle run is not repeated");
-    moved.extend_from_slice(buffer.sealed());
+    let moved = EntryBlock::join(&blocks);
+    assert_eq!(
+        items(&moved).len(),
+        6,
+        "each run once, but not the idle one"
+    );
     assert_eq!(key.open(&moved).unwrap(), [b"old", b"new", b"old", b"new"]);
 }
 

@@ -1,0 +1,174 @@
+//! Commits for which the archive's thread does not wait, on a disk that fails, hangs or goes.
+
+use std::fs;
+use std::time::Duration;
+
+use envelope::segment::{CommitMark, Entry, Series, segment_name};
+use protocols::protocol::Protocol;
+use testkit::Syncs;
+
+use super::TestArchive;
+use super::fixture::{FORMAT_2, TestFlow, images, message, until};
+use super::missing::{mount, unmount, used, wait_for_fault, wait_until_available};
+use crate::reader::Direction;
+use crate::writer::destination::Destination;
+use crate::writer::segment::OpenFlows;
+use crate::writer::writers::{NewestSegments, SeriesWriters};
+use crate::writer::{Lack, WriterConfig};
+
+/// A scanner and a monitor, whose two series each have an open segment.
+struct Senders {
+    scanner: TestFlow,
+    monitor: TestFlow,
+    sent: [Vec<u8>; 2],
+}
+
+impl Senders {
+    fn start(rig: &TestArchive) -> Self {
+        let mut senders = Self {
+            scanner: rig.open_of("ct-1", Protocol::Dicom),
+            monitor: rig.open_of("mon-2", Protocol::Hl7),
+            sent: Default::default(),
+        };
+        senders.send(1);
+        rig.flush();
+        senders
+    }
+
+    /// So many MiB of bytes that differ at each position, each with a message.
+    fn send(&mut self, mebibytes: usize) {
+        for _ in 0..mebibytes {
+            let first = self.sent[0].len() as u32;
+            let words = (first..).step_by(4).take(1 << 18);
+            let parts = [
+                words.flat_map(u32::to_be_bytes).collect(),
+                message(first as usize),
+            ];
+
+            self.scanner.taps.to_service.record(&parts[0]);
+            self.monitor.taps.to_service.record(&parts[1]);
+            for (sent, part) in self.sent.iter_mut().zip(parts) {
+                sent.extend(part);
+            }
+        }
+    }
+
+    fn assert_archived_once(self, rig: &TestArchive) {
+        rig.close(self.scanner);
+        rig.close(self.monitor);
+        wait_until_available(rig);
+        rig.flush();
+
+        for (device, sent) in ["ct-1", "mon-2"].into_iter().zip(self.sent) {
+            let mut objects = rig.objects();
+            objects.retain(|object| object.device == device);
+            assert!(
+                rig.joined(&objects, Direction::ToService) == sent,
+                "{device}"
+            );
+        }
+        assert!(rig.gaps().is_empty());
+        rig.assert_intact();
+    }
+}
+
+fn wait_until_late(rig: &TestArchive) {
+    let segments = rig.running().segments();
+    let device = "mon-2".parse().unwrap();
+    until("the disk is reported", || {
+        let lack = segments.backpressure().lack(&device);
+        lack.filter(|(lack, _)| *lack == Lack::Disk)
+    });
+}
+
+// Mutation: the commits behind the one that has failed are forgotten.
+#[test]
+fn all_commits_behind_a_failed_sync_are_repeated() {
+    for direct_io in [true, false] {
+        let mut rig = used(FORMAT_2);
+        rig.settings.direct_io = direct_io;
+        rig.restart();
+        let mut senders = Senders::start(&rig);
+
+        let syncs = Syncs::of(&rig.path());
+        syncs.fail(".seg");
+        senders.send(20);
+        wait_until_late(&rig);
+
+        syncs.mend();
+        senders.assert_archived_once(&rig);
+    }
+}
+
+// Mutation: the archive's thread counts its own turns as progress while the disk's thread hangs.
+#[test]
+fn a_sync_that_hangs_is_reported_and_the_spool_takes_all_commits_behind_it() {
+    let mut rig = used(FORMAT_2);
+    rig.settings.answer_timeout = Duration::from_secs(2);
+    rig.restart();
+    let mut senders = Senders::start(&rig);
+
+    let syncs = Syncs::of(&rig.path());
+    syncs.hang(".seg");
+    senders.send(20);
+    wait_until_late(&rig);
+    wait_for_fault(&rig, "does not answer");
+
+    syncs.mend();
+    senders.assert_archived_once(&rig);
+}
+
+// Mutation: the disk's thread does not look for the lock file.
+#[test]
+fn nothing_is_appended_to_an_archive_that_has_left_its_path() {
+    let rig = used(FORMAT_2);
+    let mut senders = Senders::start(&rig);
+    let name = segment_name(images().first());
+    let length = fs::metadata(rig.path().join(&name)).unwrap().len();
+
+    unmount(&rig);
+    senders.send(4);
+    wait_for_fault(&rig, "is missing");
+    let away = rig.path().with_extension("away").join(name);
+    assert_eq!(fs::metadata(away).unwrap().len(), length);
+
+    mount(&rig);
+    senders.assert_archived_once(&rig);
+}
+
+// Mutation: each series has its own note of a failure. After a crash, the later mark would then
+// hide that entries of the first series are missing.
+#[test]
+fn a_commit_is_not_written_behind_one_of_another_series_that_has_failed() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut settings = WriterConfig::new(dir.path());
+    settings.format = FORMAT_2;
+    let folder = Destination::new(&settings, |_, _, _| {}).folder();
+    let mut writers = SeriesWriters::new(&settings, folder, NewestSegments::default(), 0);
+    let all = [Series::DEFAULT, images()];
+    let entry = Entry::Mark(CommitMark { at_ms: 1 });
+    let commit_all = |writers: &mut SeriesWriters| {
+        for series in all {
+            writers.commit(series, 2, 2, OpenFlows::default).unwrap();
+        }
+    };
+    let append_all = |writers: &mut SeriesWriters| all.map(|it| writers.of(it).append(&entry));
+    let second = || fs::read(dir.path().join(segment_name(images().first()))).unwrap();
+
+    append_all(&mut writers);
+    commit_all(&mut writers);
+    let before = second();
+
+    let syncs = Syncs::of(dir.path());
+    syncs.fail(&segment_name(1));
+    append_all(&mut writers);
+    for series in all {
+        writers.start_commit(series, 2, None);
+    }
+    writers.finish_write(true).unwrap().unwrap_err();
+    assert!(!writers.is_writing() && second() == before);
+
+    syncs.mend();
+    commit_all(&mut writers);
+    assert!(writers.is_clean() && second().len() > before.len());
+}
