@@ -155,7 +155,8 @@ impl Server {
         Self::start(&mut server, address)
     }
 
-    fn start(server: &mut Command, address: SocketAddr) -> Self {
+    /// Starts a server of DCMTK, and waits until it listens.
+    pub fn start(server: &mut Command, address: SocketAddr) -> Self {
         let server = Self {
             _process: KillOnDrop::start(server),
         };

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bench::BenchArguments;
+use bench::gateway::byte_counts::{self, ByteCounts};
 use bench::gateway::clients::{Dicom, Hl7};
 use bench::gateway::counts::{self, Counts};
 use bench::gateway::disk::Disk;
@@ -78,15 +79,17 @@ struct Args {
 enum Load {
     Bulk,
     FourStreams,
+    /// Images by DCMTK.
+    Dicom,
     Requests,
     /// A request every 2 ms while a scanner sends 1 Gbit/s, and right after that.
     Mixed,
     NewConnections,
     Idle,
     Storm,
-    /// python-hl7 and DCMTK.
+    /// python-hl7.
     Clients,
-    /// System calls and allocations.
+    /// System calls, allocations, and what is done with each byte.
     Counts,
 }
 
@@ -251,9 +254,9 @@ impl Upstreams {
         let (sink, sunk) = sink::sink_server()?;
         let hl7 = Hl7::start(&dir.join("hl7"))?;
         report_if_missing(hl7.is_some(), "python-hl7");
-        let dicom = Dicom::start(&dir.join("dicom"));
-        report_if_missing(dicom.is_some(), cluster_harness::peers::dicom::TOOLS);
-        let counts = counts::is_available();
+        let dicom = Dicom::start(&dir.join("dicom"))?;
+        report_if_missing(dicom.is_some(), "DCMTK");
+        let counts = counts::is_available() && byte_counts::is_available();
         report_if_missing(
             counts,
             "perf as root, which counts system calls and allocations",
@@ -275,9 +278,10 @@ impl Bench<'_> {
     fn measure(&self, round: usize) -> io::Result<Figures> {
         type Step<'a> = fn(&Bench<'a>, &mut Figures) -> io::Result<()>;
         let is_first = round == 1;
-        let mut steps: [(Load, bool, Step<'_>); 9] = [
+        let mut steps: [(Load, bool, Step<'_>); 10] = [
             (Load::Bulk, true, Self::bulk),
             (Load::FourStreams, true, Self::four_streams),
+            (Load::Dicom, true, Self::dicom),
             (Load::Requests, true, Self::requests),
             (Load::Mixed, true, Self::mixed),
             (Load::NewConnections, true, Self::new_connections),
@@ -327,6 +331,22 @@ impl Bench<'_> {
         let pair = self.pair("four-streams", "tcp", self.upstreams.sink)?;
         let bytes = load::bulk_streams(pair.address, &self.upstreams.received, length, 4)?;
         figures.four_streams_gbit = gbit(bytes, length);
+        pair.finish()
+    }
+
+    fn dicom(&self, figures: &mut Figures) -> io::Result<()> {
+        let Some(dicom) = &self.upstreams.dicom else {
+            return Ok(());
+        };
+        let pair = self.pair("dicom", "dicom", dicom.address)?;
+        let before = usage::cpu_time(&pair.pids());
+
+        let begun = sys::clock::monotonic();
+        let bytes = dicom.store(pair.address)?;
+        figures.dicom_gbit = gbit(bytes, begun.elapsed());
+
+        let used = pair.cpu_time_when_idle() - before;
+        figures.dicom_cpu_seconds_per_gb = used.as_secs_f64() / (bytes as f64 / 1e9);
         pair.finish()
     }
 
@@ -453,11 +473,6 @@ impl Bench<'_> {
             figures.hl7_per_second = hl7.measure(pair.address, &self.dir.join("client"))?;
             pair.finish()?;
         }
-        if let Some(dicom) = &upstreams.dicom {
-            let pair = self.pair("dicom", "dicom", dicom.address)?;
-            figures.images_per_second = dicom.measure(pair.address)?;
-            pair.finish()?;
-        }
         Ok(())
     }
 
@@ -468,11 +483,40 @@ impl Bench<'_> {
         let pair = self.pair("mebibytes", "tcp", upstreams.sink)?;
         let work = || load::send_mebibytes(pair.address, &upstreams.received, mebibytes);
         figures.mebibyte = Some(self.counted(&pair, mebibytes, work)?);
+        figures.byte = Some(self.byte_counts(&pair)?);
         pair.finish()?;
         let pair = self.pair("messages", "hl7", upstreams.acks.address)?;
         let work = || load::hl7(pair.address, messages);
         figures.message = Some(self.counted(&pair, messages, work)?);
-        pair.finish()
+        pair.finish()?;
+
+        figures.calls_per_exchange = self.calls_per_exchange()?;
+        Ok(())
+    }
+
+    /// Over several segments, and until the archive's jobs have seen them.
+    fn byte_counts(&self, pair: &Pair) -> io::Result<ByteCounts> {
+        let mebibytes = 500;
+        let send = || {
+            load::send_mebibytes(pair.address, &self.upstreams.received, mebibytes)?;
+            pair.cpu_time_when_idle();
+            Ok(())
+        };
+        let dir = self.dir.join("byte-counts");
+        byte_counts::count(&pair.pids(), &dir, (mebibytes as u64) << 20, send)
+    }
+
+    fn calls_per_exchange(&self) -> io::Result<f64> {
+        let pair = self.pair("calls", &self.args.protocol, self.upstreams.echo.address)?;
+        let connections = self.runtime.block_on(load::connect(pair.address, 64))?;
+        let work = || {
+            let requests = load::requests(connections, self.args.common.duration());
+            Ok(self.runtime.block_on(requests)?.0.len())
+        };
+
+        let of_both = counts::calls_per_operation(&pair.pids(), &self.dir.join("counts"), work)?;
+        pair.finish()?;
+        Ok(of_both / 2.0)
     }
 
     /// What both halves did for each of `times`.

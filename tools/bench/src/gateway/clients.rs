@@ -4,12 +4,11 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use cluster_harness::peers::dicom::{self, TestFile};
+use cluster_harness::peers::dicom::{self, dcmtk};
 use cluster_harness::peers::hl7::{self, PythonServer};
 use cluster_harness::process::ports::free_address;
 
 const MESSAGES: usize = 2000;
-const FILES: usize = 50;
 
 /// python-hl7 as client and server.
 pub struct Hl7 {
@@ -49,37 +48,74 @@ impl Hl7 {
     }
 }
 
-/// DCMTK as client and server.
+/// DCMTK as client and server. The server discards the images, so that it needs no disk.
 pub struct Dicom {
-    file: TestFile,
+    image: PathBuf,
     _server: dicom::Server,
     /// What it is sent to.
     pub address: SocketAddr,
 }
 
 impl Dicom {
-    /// Starts `storescp`, where DCMTK is installed; pydicom has the image.
-    pub fn start(dir: &Path) -> Option<Self> {
-        let size = |file: &TestFile| fs::metadata(&file.path).map_or(0, |it| it.len());
-        let file = dicom::test_files()?.into_iter().max_by_key(size)?;
+    /// Makes an image and starts `storescp`; `None` where DCMTK is not installed.
+    ///
+    /// # Errors
+    /// When the folder cannot be written.
+    pub fn start(dir: &Path) -> io::Result<Option<Self>> {
+        fs::create_dir_all(dir)?;
+        fs::write(dir.join("pixels"), vec![0x5a; IMAGE_BYTES])?;
+        fs::write(dir.join("image.txt"), IMAGE)?;
+
+        let mut convert = dcmtk("dump2dcm");
+        convert.args(["+te", "image.txt", "image.dcm"]);
+        if !convert
+            .current_dir(dir)
+            .status()
+            .is_ok_and(|it| it.success())
+        {
+            return Ok(None);
+        }
+
         let address = free_address();
-        Some(Self {
-            file,
-            _server: dicom::Server::storescp(address, dir),
+        let mut server = dcmtk("storescp");
+        server.args(["--ignore", &address.port().to_string()]);
+        Ok(Some(Self {
+            image: dir.join("image.dcm"),
+            _server: dicom::Server::start(server.env(NO_DELAY, "1"), address),
             address,
-        })
+        }))
     }
 
-    /// Images a second, one after the other in one association.
+    /// Stores the image again and again in one association. Returns the bytes of its pixels.
     ///
     /// # Errors
     /// When the server refuses one.
-    pub fn measure(&self, device: SocketAddr) -> io::Result<f64> {
-        let begun = sys::clock::monotonic();
-        if self.file.store_repeatedly(device, FILES) {
-            Ok(FILES as f64 / begun.elapsed().as_secs_f64())
+    pub fn store(&self, device: SocketAddr) -> io::Result<u64> {
+        let mut store = dcmtk("storescu");
+        store.env(NO_DELAY, "1");
+        store.args(["--repeat", &IMAGES.to_string(), "--required"]);
+        store.args([device.ip().to_string(), device.port().to_string()]);
+
+        if store.arg(&self.image).status()?.success() {
+            Ok((IMAGES * IMAGE_BYTES) as u64)
         } else {
             Err(io::Error::other("an image was not taken"))
         }
     }
 }
+
+/// Without this variable DCMTK waits for a delayed acknowledgement after each image.
+const NO_DELAY: &str = "TCP_NODELAY";
+
+const IMAGES: usize = 60;
+const IMAGE_BYTES: usize = 8 << 20;
+
+/// A radiograph of 2 048 by 2 048 pixels, as `dump2dcm` reads it.
+const IMAGE: &str = "\
+(0008,0016) UI =ComputedRadiographyImageStorage
+(0008,0018) UI [2.25.1]
+(0010,0020) LO [BENCH]
+(0028,0010) US 2048
+(0028,0011) US 2048
+(7fe0,0010) OW =pixels
+";

@@ -1,5 +1,6 @@
 //! What is measured of one pair in one round. What was not measured is not a number.
 
+use super::byte_counts::ByteCounts;
 use super::counts::Counts;
 use super::peers::Peer;
 use cluster_harness::statistics::median;
@@ -47,8 +48,14 @@ pub struct Figures {
     pub storm_seconds: f64,
     /// Messages and answers a second of python-hl7, on one connection.
     pub hl7_per_second: f64,
-    /// Images a second of DCMTK's storescu, in one association.
-    pub images_per_second: f64,
+    /// Images by DCMTK's storescu, in one association, Gbit/s.
+    pub dicom_gbit: f64,
+    /// CPU seconds of both halves for a GB of them.
+    pub dicom_cpu_seconds_per_gb: f64,
+    /// The system calls of one half for a request and its answer, on 64 connections.
+    pub calls_per_exchange: f64,
+    /// What both halves do with a byte of bulk.
+    pub byte: Option<ByteCounts>,
     /// What both halves do for an HL7 message and its answer.
     pub message: Option<Counts>,
     /// What both halves do for a MiB.
@@ -90,7 +97,10 @@ impl Figures {
         storm_served: f64::NAN,
         storm_seconds: f64::NAN,
         hl7_per_second: f64::NAN,
-        images_per_second: f64::NAN,
+        dicom_gbit: f64::NAN,
+        dicom_cpu_seconds_per_gb: f64::NAN,
+        calls_per_exchange: f64::NAN,
+        byte: None,
         message: None,
         mebibyte: None,
     };

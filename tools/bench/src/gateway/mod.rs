@@ -2,6 +2,7 @@
 //! `bin/bench_gateway.rs` runs it.
 
 pub mod archive;
+pub mod byte_counts;
 pub mod clients;
 pub mod counts;
 pub mod datagrams;
@@ -15,6 +16,7 @@ pub mod mixed;
 pub mod observe;
 pub mod paced;
 pub mod peers;
+mod perf;
 #[cfg(feature = "programs")]
 pub mod plot;
 pub mod reporting;

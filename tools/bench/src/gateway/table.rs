@@ -15,7 +15,7 @@ type Figure = fn(&Figures) -> f64;
 type Row = (&'static str, Figure, Option<Goal>);
 
 #[rustfmt::skip]
-const ROWS: [Row; 28] = [
+const ROWS: [Row; 33] = [
     ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, Some(AtLeast(1.3))),
     ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, Some(AtMost(0.7))),
     ("bulk, four streams, Gbit/s", |f| f.four_streams_gbit, None),
@@ -26,7 +26,7 @@ const ROWS: [Row; 28] = [
     ("paced, after bulk: p99, µs", |f| f.after_bulk_p99_us, None),
     ("the longest request of both, µs", |f| f.mixed_longest_us, None),
     ("that bulk, Gbit/s", |f| f.mixed_gbit, None),
-    ("64 connections: requests/s", |f| f.on(64).rate, Some(AtLeast(1.1))),
+    ("64 connections: requests/s", |f| f.on(64).rate, Some(AtLeast(1.25))),
     ("64 connections: CPU a request, µs", |f| f.on(64).cpu_us, Some(AtMost(0.9))),
     ("64 connections: p50, µs", |f| f.on(64).p50_us, None),
     ("64 connections: p99, µs", |f| f.on(64).p99_us, Some(AtMost(1.0))),
@@ -39,7 +39,12 @@ const ROWS: [Row; 28] = [
     ("devices at once: served in a minute", |f| f.storm_served, None),
     ("devices at once: s until the last", |f| f.storm_seconds, None),
     ("python-hl7, messages/s", |f| f.hl7_per_second, None),
-    ("storescu, images/s", |f| f.images_per_second, None),
+    ("storescu, Gbit/s", |f| f.dicom_gbit, None),
+    ("its CPU-seconds a GB", |f| f.dicom_cpu_seconds_per_gb, None),
+    ("64 connections: system calls a gateway and exchange", |f| f.calls_per_exchange, None),
+    ("copies of a byte", |f| f.byte.map_or(f64::NAN, |it| it.copied), None),
+    ("wipes of a byte", |f| f.byte.map_or(f64::NAN, |it| it.wiped), None),
+    ("reads of a byte from a file", |f| f.byte.map_or(f64::NAN, |it| it.read_back), None),
     ("system calls an HL7 message", |f| calls(f.message), None),
     ("allocations an HL7 message", |f| allocations(f.message), None),
     ("system calls a MiB", |f| calls(f.mebibyte), None),
@@ -56,18 +61,21 @@ enum Reference {
 
 const DISK_SHARE: f64 = 0.9;
 
+/// The goals are for a processor with SHA instructions, unless a row says otherwise.
 #[rustfmt::skip]
-const INSTALLED: [(&str, Figure, Goal, Reference); 9] = [
-    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, AtLeast(0.75), PeerOrDisk),
+const INSTALLED: [(&str, Figure, Goal, Reference); 11] = [
+    ("bulk, one stream, Gbit/s", |f| f.bulk_gbit, AtLeast(0.85), PeerOrDisk),
+    ("the same, goal without SHA instructions", |f| f.bulk_gbit, AtLeast(0.7), PeerOrDisk),
     ("bulk, four streams, Gbit/s", |f| f.four_streams_gbit, AtLeast(0.75), PeerOrDisk),
-    ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, AtMost(1.5), BestPeer),
-    ("the same, goal without SHA instructions", |f| f.cpu_seconds_per_gb, AtMost(1.75), BestPeer),
-    ("64 connections: requests/s", |f| f.on(64).rate, AtLeast(1.0), BestPeer),
+    ("CPU-seconds a GB", |f| f.cpu_seconds_per_gb, AtMost(1.1), BestPeer),
+    ("the same, goal without SHA instructions", |f| f.cpu_seconds_per_gb, AtMost(1.6), BestPeer),
+    ("64 connections: requests/s", |f| f.on(64).rate, AtLeast(1.2), BestPeer),
+    ("the same, goal without SHA instructions", |f| f.on(64).rate, AtLeast(1.0), BestPeer),
     ("paced, during bulk: p50, µs", |f| f.during_bulk_p50_us, AtMost(1.25), BestPeer),
-    ("paced, during bulk: p99, µs", |f| f.during_bulk_p99_us, AtMost(1.5), BestPeer),
+    ("paced, during bulk: p99, µs", |f| f.during_bulk_p99_us, AtMost(2.0), BestPeer),
     // Latencies beside less bulk cannot be compared.
     ("that bulk, Gbit/s", |f| f.mixed_gbit, AtLeast(0.95), BestPeer),
-    ("paced, after bulk: p99, µs", |f| f.after_bulk_p99_us, AtMost(1.25), BestPeer),
+    ("paced, after bulk: p99, µs", |f| f.after_bulk_p99_us, AtMost(1.5), BestPeer),
 ];
 
 fn calls(counts: Option<Counts>) -> f64 {
@@ -211,10 +219,10 @@ mod tests {
             );
             assert!(table.contains(expected), "{table}");
         };
-        check(&columns, 10.0, "| 2.00 | 4.00 | 0.50 | ≥ 0.75: missed |");
+        check(&columns, 10.0, "| 2.00 | 4.00 | 0.50 | ≥ 0.85: missed |");
         check(&columns, 2.0, "| 2.00 | 2.00 | 1.00 | ≥ 0.9: met |");
-        check(&columns, 2.0, "| 4.00 | 2.00 | 2.00 | ≤ 1.5: missed |");
-        check(&columns[..1], 2.0, "≥ 0.75: not measured");
+        check(&columns, 2.0, "| 4.00 | 2.00 | 2.00 | ≤ 1.1: missed |");
+        check(&columns[..1], 2.0, "≥ 0.85: not measured");
     }
 
     #[test]
