@@ -30,6 +30,17 @@ fn python_hl7_messages_are_answered_in_order_and_archived_exactly() {
     }
 }
 
+// Mutation: a write that is repeated does not begin at the last commit.
+#[test]
+#[ignore = "ci: needs root"]
+fn large_transfers_outlive_failed_syncs_a_full_disk_and_power_cuts() {
+    for direct_io in [true, false] {
+        if !scenario::bulk_faults::run(Path::new(WARD), folder().path(), direct_io) {
+            return skip("failing disks (only root can mount one; needs e2fsprogs)");
+        }
+    }
+}
+
 #[test]
 #[ignore = "ci: real processes"]
 fn dicom_files_arrive_and_come_back_and_are_archived_as_messages() {

@@ -5,6 +5,7 @@ pub mod abuse;
 pub mod archive_disk;
 pub mod archive_size;
 pub mod authority;
+pub mod bulk_faults;
 pub mod canaries;
 pub mod clients;
 pub mod contain;

@@ -1,6 +1,6 @@
 //! The capture queue: from the data threads to the archive's thread, bounded by bytes and count.
 //!
-//! Recording takes or copies the bytes, and makes no system call. Without capacity its bytes are
+//! Recording takes or copies the bytes, and makes no system call. Without capacity they are
 //! dropped; every piece has its offset, so that the archive's thread notices the hole and records a
 //! gap. Each device leaves capacity to the others: one that sends faster than the disk writes makes
 //! gaps of its own, and none of theirs.
