@@ -137,7 +137,7 @@ pub const FLOW_PING_INTERVAL: Duration = Duration::from_secs(3);
 /// associations.
 pub const UNDECIDED_BYTES_MAX: usize = 64 * 1024;
 
-/// How often the memory is wiped that flows have used. No payload outlasts two such periods.
+/// How often the memory is wiped that flows have used, and hold no more.
 pub const WIPE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads and writes a flow may do before the others of its thread have their turn.

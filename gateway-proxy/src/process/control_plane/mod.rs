@@ -431,7 +431,7 @@ impl ControlPlane {
     pub(super) async fn close(mut self) {
         let jobs = self.jobs;
         let archive = self.archive;
-        let adopted = self.adopted.into_iter().map(|it| it.writer);
+        let adopted = Vec::from_iter(self.adopted.into_iter().map(|it| it.writer));
         let state_dir = self.archive_settings.and_then(|it| it.state_dir);
         if !jobs.is_empty() || archive.is_some() {
             let stop = move || {
@@ -439,13 +439,15 @@ impl ControlPlane {
                 let timeout = archive
                     .as_ref()
                     .map_or(store_thread::TIMEOUT, ArchiveWriter::job_timeout);
-                let writers: Vec<_> = archive.into_iter().chain(adopted).collect();
                 if !RunningJob::stop_all(jobs, timeout) {
                     tracing::warn!("a job of the archive has not ended; the next start resumes it");
-                    writers.iter().for_each(ArchiveWriter::retain_lock);
+                    let writers = archive.iter().chain(&adopted);
+                    writers.for_each(ArchiveWriter::retain_lock);
                 }
-                writers.into_iter().for_each(ArchiveWriter::stop);
+
+                archive.into_iter().for_each(ArchiveWriter::stop);
                 state_dir.inspect(|dir| recent_gap::save(dir));
+                adopted.into_iter().for_each(ArchiveWriter::stop);
             };
             let stopped = tokio::task::spawn_blocking(stop).await;
             if let Err(error) = stopped {

@@ -4,9 +4,9 @@ use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
-use archive::reader::{Archive, ItemReader, Query, Step, known_archive};
+use archive::reader::{Archive, Index, ItemReader, Query, Step, known_archive};
 use common::known_store::StoreFault;
-use envelope::segment::{Entry, Item, index_name, segment_name, side_car_name};
+use envelope::segment::{Entry, Item, segment_name, side_car_name};
 
 /// A sentence about a snapshot's folder, unless its gateway writes it or has stopped cleanly.
 pub(super) fn warning(archive: &Archive, query: &Query) -> Option<String> {
@@ -55,9 +55,9 @@ fn sign_in(dir: &Path, newest: &[u64]) -> Option<String> {
             return Some(format!("{} is missing", segment_name(next)));
         }
 
-        // Damage, and a cut in a closed segment, are reported when the segment is read.
-        let is_open = !dir.join(index_name(sequence)).exists();
-        if is_open && is_cut(&dir.join(segment_name(sequence))).unwrap_or(false) {
+        // An index counts only for a segment of its length. Damage is reported when that is read.
+        let is_whole = matches!(Index::open(dir, sequence), Ok(Some(_)));
+        if !is_whole && is_cut(&dir.join(segment_name(sequence))).unwrap_or(false) {
             return Some(format!("{} is cut", segment_name(sequence)));
         }
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use archive::reader::{Archive, Query, segments_in};
+use archive::reader::{Archive, Query, scan, segments_in};
 use envelope::segment::segment_name;
 
 use super::*;
@@ -169,6 +169,10 @@ fn a_folder_without_a_gateway_has_a_warning_only_with_a_sign_of_a_lost_end() {
         ),
         (
             |last| {
+                // A stop stores the index, and only the next start enters it into the ledger.
+                let scanned = scan(last.parent().unwrap(), 1, None).unwrap();
+                fs::write(last.with_extension("idx"), scanned.index.unwrap()).unwrap();
+
                 let bytes = fs::read(last).unwrap();
                 fs::write(last, &bytes[..bytes.len() - 400]).unwrap();
             },

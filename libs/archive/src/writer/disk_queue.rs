@@ -47,6 +47,9 @@ impl DiskQueue {
         if self.writes.is_empty() {
             self.first_since = sys::clock::monotonic();
         }
+        if write.is_err() {
+            self.failure.set();
+        }
         self.writes.push_back((series, write));
     }
 

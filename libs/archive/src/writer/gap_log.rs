@@ -39,7 +39,8 @@ impl GapLog {
         }
     }
 
-    /// Bytes of a flow are not in the archive. They may never have been forwarded.
+    /// Bytes of a flow are not in the archive; 0 if their number is unknown. They may never have
+    /// been forwarded.
     pub(super) fn bytes(
         &mut self,
         flow: &FlowInfo,

@@ -266,6 +266,10 @@ impl QueueSender {
         sent
     }
 
+    pub(super) fn waiting_pieces(&self) -> usize {
+        self.shared.budget.all.now().1
+    }
+
     /// Reports that a direction without payloads has reached `offset`.
     pub(super) fn omit(&self, bytes: &Arc<OmittedBytes>, offset: u64) {
         bytes.offset.store(offset, Ordering::SeqCst);

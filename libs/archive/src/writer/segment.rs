@@ -194,7 +194,7 @@ impl SegmentWriter {
     /// Appends an entry to the next commit.
     pub(super) fn append(&mut self, entry: &Entry<'_>) {
         if let Entry::Gap(_, gap) = entry {
-            let from_ms = self.pending_from_ms().min(gap.from_ms);
+            let from_ms = self.entries.pending_from_ms().min(gap.from_ms);
             self.entries.set_pending_from_ms(from_ms);
         }
         self.entries.buffer.append(entry);
@@ -259,9 +259,9 @@ impl SegmentWriter {
         }
     }
 
-    /// No entry of the next commit is about an earlier time.
-    pub(super) fn pending_from_ms(&self) -> u64 {
-        self.entries.pending_from_ms()
+    /// No entry that is not durable is about an earlier time; `None` if there is none.
+    pub(super) fn unsynced_from_ms(&self) -> Option<u64> {
+        self.entries.unsynced_from_ms()
     }
 
     /// Whether nothing more should be taken on before a commit.

@@ -212,7 +212,7 @@ impl Tap for QueueTap {
 
     fn record(&mut self, bytes: &[u8]) {
         for piece in bytes.chunks(PIECE_BYTES_MAX) {
-            self.record_piece(Payload::copy_of(piece));
+            self.record_piece(Payload::shared_copy_of(piece, self.queue.waiting_pieces()));
         }
     }
 

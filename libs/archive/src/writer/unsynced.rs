@@ -72,6 +72,11 @@ impl UnsyncedEntries {
         self.next.from_ms
     }
 
+    pub(super) fn unsynced_from_ms(&self) -> Option<u64> {
+        let next = self.next.since.map(|_| &self.next);
+        self.syncing.iter().chain(next).map(|it| it.from_ms).min()
+    }
+
     pub(super) fn set_pending_from_ms(&mut self, from_ms: u64) {
         self.next.from_ms = from_ms;
     }
@@ -133,7 +138,9 @@ impl UnsyncedEntries {
     /// Ends the next commit, whose blocks were all started.
     pub(super) fn start_commit(&mut self) {
         debug_assert!(self.buffer.is_empty() && self.started_blocks == self.next.blocks.len());
-        self.syncing.push_back(std::mem::take(&mut self.next));
+        let started = std::mem::take(&mut self.next);
+        self.next.from_ms = started.from_ms;
+        self.syncing.push_back(started);
         self.next_key_ids.clear();
         self.started_blocks = 0;
     }

@@ -166,6 +166,8 @@ impl Worker {
     /// Takes events until there are none, or a commit is due; whether there were any.
     fn drain(&mut self) -> bool {
         metrics::waiting(self.receiver.waiting_bytes());
+        self.writers.note_appended_until(self.appended_until_ms());
+
         let mut busy = false;
         let mut is_empty = false;
         while !self.writers.is_full() && !self.stalled {

@@ -17,7 +17,7 @@ pub(super) struct WriteGuard {
 }
 
 /// Shared by the writes of all series that wait for the disk together. After one has failed, the
-/// others are skipped: their marks say that its entries are durable.
+/// others are skipped: in its own series they would follow a hole.
 #[derive(Clone, Default)]
 pub(super) struct SharedFailure {
     has_failed: Arc<AtomicBool>,

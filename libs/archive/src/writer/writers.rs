@@ -24,7 +24,7 @@ pub(super) struct SeriesWriters {
     newest: NewestSegments,
     /// Of the series that were written since the start.
     writers: BTreeMap<Series, SegmentWriter>,
-    /// Everything that was recorded before then had been appended at the last commit.
+    /// Everything that was recorded before then has been appended.
     appended_until_ms: u64,
     disk: DiskQueue,
     unsynced_bytes_max: usize,
@@ -134,6 +134,11 @@ impl SeriesWriters {
         });
         writer.note_appended_until(self.appended_until_ms);
         writer
+    }
+
+    /// Everything that was recorded before then has been appended, to whichever series.
+    pub(super) fn note_appended_until(&mut self, until_ms: u64) {
+        self.appended_until_ms = until_ms;
     }
 
     /// Begins a successor, if `after` is closed and the newest segment of its series.
@@ -270,13 +275,13 @@ impl SeriesWriters {
     }
 
     /// Returns the time of the commit's mark. After a crash, the gaps of all series begin at the
-    /// latest mark of any. Commits that were started are durable before this one is written.
+    /// latest mark of any. A commit that was started may fail, and be repeated after this one.
     fn begin_commit(&mut self, series: Series, until_ms: u64) -> u64 {
         self.appended_until_ms = until_ms;
 
-        let others = self.uncommitted().filter(|(other, _)| *other != series);
-        let pending_from = others.map(|(_, writer)| writer.pending_from_ms());
-        pending_from.fold(until_ms, u64::min)
+        let others = self.writers.iter().filter(|(other, _)| **other != series);
+        let unsynced_from = others.filter_map(|(_, writer)| writer.unsynced_from_ms());
+        unsynced_from.fold(until_ms, u64::min)
     }
 }
 

@@ -11,11 +11,11 @@ use envelope::id::{FlowId, ObjectId};
 use envelope::limits::CHUNK_BYTES;
 use envelope::object::{Prologue, SALT_AND_COMMITMENT_BYTES, SEALED_CHUNK_BYTES};
 use envelope::segment::{
-    Entry, FlowOpened, Fragment, Item, RunRecord, SegmentFormat, Series, index_name, segment_name,
+    Entry, FlowOpened, Fragment, Item, RunRecord, SegmentFormat, Series, segment_name,
     side_car_name,
 };
 
-use crate::reader::{ItemReader, Step, read_side_car};
+use crate::reader::{Index, ItemReader, Step, read_side_car};
 use crate::tap::Direction;
 use crate::writer::origin::{index, name_of};
 use crate::writer::retention::RetentionRules;
@@ -92,7 +92,7 @@ impl SeriesEnd {
         end.is_interrupted = !end.lost.is_empty() || fs::metadata(&path)?.len() > whole_bytes;
 
         // A segment gets its index only after its last sync has succeeded.
-        let was_closed = dir.join(index_name(sequence)).is_file();
+        let was_closed = matches!(Index::open(dir, sequence), Ok(Some(_)));
         let may_be_unsynced = (is_unclean || end.is_interrupted) && !was_closed;
         make_durable(&path, whole_bytes, may_be_unsynced)?;
 

@@ -105,6 +105,9 @@ impl OpenGap {
 
         metrics::gap(self.cause, bytes);
         self.unlogged_bytes += bytes;
+        if !is_known {
+            context.gap_log.bytes(info, direction, 0, self.cause);
+        }
         if context.now >= self.last_logged + GAP_LOG_INTERVAL {
             self.log(info, direction, context);
         }

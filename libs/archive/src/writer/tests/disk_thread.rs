@@ -3,12 +3,12 @@
 use std::fs;
 use std::time::Duration;
 
-use envelope::segment::{CommitMark, Entry, Series, segment_name};
+use envelope::segment::{CommitMark, Entry, Item, Series, segment_name};
 use protocols::protocol::Protocol;
 use testkit::Syncs;
 
 use super::TestArchive;
-use super::fixture::{FORMAT_2, TestFlow, images, message, until};
+use super::fixture::{FORMAT_2, TestFlow, images, message, positions, until};
 use super::missing::{mount, unmount, used, wait_for_fault, wait_until_available};
 use crate::reader::Direction;
 use crate::writer::destination::Destination;
@@ -136,10 +136,10 @@ fn nothing_is_appended_to_an_archive_that_has_left_its_path() {
     senders.assert_archived_once(&rig);
 }
 
-// Mutation: each series has its own note of a failure. After a crash, the later mark would then
+// Mutation: a commit that was started counts as durable. After a crash, the later mark would then
 // hide that entries of the first series are missing.
 #[test]
-fn a_commit_is_not_written_behind_one_of_another_series_that_has_failed() {
+fn no_mark_passes_a_commit_of_another_series_that_fails() {
     let dir = tempfile::tempdir().unwrap();
     let mut settings = WriterConfig::new(dir.path());
     settings.format = FORMAT_2;
@@ -147,28 +147,34 @@ fn a_commit_is_not_written_behind_one_of_another_series_that_has_failed() {
     let mut writers = SeriesWriters::new(&settings, folder, NewestSegments::default(), 0);
     let all = [Series::DEFAULT, images()];
     let entry = Entry::Mark(CommitMark { at_ms: 1 });
-    let commit_all = |writers: &mut SeriesWriters| {
-        for series in all {
-            writers.commit(series, 2, 2, OpenFlows::default).unwrap();
-        }
+    let second = dir.path().join(segment_name(images().first()));
+    let has_mark_after = |limit_ms| {
+        let is_later =
+            |item: &Item<'_>| matches!(item, Item::Entry(Entry::Mark(it)) if it.at_ms > limit_ms);
+        !positions(&second, is_later).is_empty()
     };
-    let append_all = |writers: &mut SeriesWriters| all.map(|it| writers.of(it).append(&entry));
-    let second = || fs::read(dir.path().join(segment_name(images().first()))).unwrap();
 
-    append_all(&mut writers);
-    commit_all(&mut writers);
-    let before = second();
+    for series in all {
+        writers.of(series).append(&entry);
+        writers.commit(series, 10, 10, OpenFlows::default).unwrap();
+    }
 
     let syncs = Syncs::of(dir.path());
     syncs.fail(&segment_name(1));
-    append_all(&mut writers);
     for series in all {
-        writers.start_commit(series, 2, None);
+        writers.of(series).append(&entry);
+        writers.start_commit(series, 20, None);
     }
     writers.finish_write(true).unwrap().unwrap_err();
-    assert!(!writers.is_writing() && second() == before);
+    writers
+        .commit(images(), 30, 30, OpenFlows::default)
+        .unwrap();
+    assert!(has_mark_after(9) && !has_mark_after(10));
 
     syncs.mend();
-    commit_all(&mut writers);
-    assert!(writers.is_clean() && second().len() > before.len());
+    for series in all {
+        writers.of(series).append(&entry);
+        writers.commit(series, 40, 40, OpenFlows::default).unwrap();
+    }
+    assert!(writers.is_clean() && has_mark_after(39));
 }

@@ -187,7 +187,7 @@ impl Worker {
 
     /// Everything that was recorded before then is appended: only what came later is in the queue,
     /// waits for a data key, or is buffered.
-    fn appended_until_ms(&self) -> u64 {
+    pub(super) fn appended_until_ms(&self) -> u64 {
         let buffered_ms = self.buffering.first().map(|(at_ms, _)| *at_ms);
         let held = self.waiting.oldest_ms().into_iter().chain(buffered_ms);
         held.fold(self.receiver.taken_until_ms(), u64::min)
