@@ -2,7 +2,7 @@
 //! succeeded, so that they can be written again (ADR 0046).
 //!
 //! ```text
-//! buffer ── full ──▶ blocks of the next commit ── started ──▶ syncing commits ── confirmed ──▶ pool
+//! buffer ── full ──▶ blocks of the next commit ── started ──▶ syncing commits ── synced ──▶ pool
 //!                              ▲─────────────────── a write has failed ──┘
 //! ```
 

@@ -239,13 +239,13 @@ impl SeriesWriters {
         let finished = self.of(series).finish_write(answer);
         if let Err(error) = &finished {
             // After a timeout, any of them may have begun meanwhile.
-            let give_up = if is_timeout(error) {
+            let abandon = if is_timeout(error) {
                 SegmentWriter::abandon_segment
             } else {
                 SegmentWriter::take_back
             };
             for series in self.disk.abandon() {
-                give_up(self.of(series));
+                abandon(self.of(series));
             }
         }
         Some(finished)

@@ -39,9 +39,9 @@ impl Senders {
     fn send(&mut self, mebibytes: usize) {
         for _ in 0..mebibytes {
             let first = self.sent[0].len() as u32;
-            let words = (first..).step_by(4).take(1 << 18);
+            let numbers = (first..).step_by(4).take(1 << 18);
             let parts = [
-                words.flat_map(u32::to_be_bytes).collect(),
+                numbers.flat_map(u32::to_be_bytes).collect(),
                 message(first as usize),
             ];
 
