@@ -100,22 +100,32 @@ fn all_commits_behind_a_failed_sync_are_repeated() {
     }
 }
 
-// Mutation: the archive's thread counts its own turns as progress while the disk's thread hangs.
-#[test]
-fn a_sync_that_hangs_is_reported_and_the_spool_takes_all_commits_behind_it() {
+/// Sends a transfer while syncs hang, until `wait` returns.
+fn check_hanging_syncs(answer_timeout: Duration, wait: impl FnOnce(&TestArchive)) {
     let mut rig = used(FORMAT_2);
-    rig.settings.answer_timeout = Duration::from_secs(2);
+    rig.settings.answer_timeout = answer_timeout;
     rig.restart();
     let mut senders = Senders::start(&rig);
 
     let syncs = Syncs::of(&rig.path());
     syncs.hang(".seg");
     senders.send(20);
-    wait_until_late(&rig);
-    wait_for_fault(&rig, "does not answer");
+    wait(&rig);
 
     syncs.mend();
     senders.assert_archived_once(&rig);
+}
+
+#[test]
+fn a_sync_that_hangs_is_reported_before_it_times_out() {
+    check_hanging_syncs(Duration::from_hours(1), wait_until_late);
+}
+
+#[test]
+fn the_spool_takes_all_commits_behind_a_sync_that_hangs() {
+    check_hanging_syncs(Duration::from_secs(2), |rig| {
+        wait_for_fault(rig, "does not answer");
+    });
 }
 
 // Mutation: the disk's thread does not look for the lock file.
