@@ -11,6 +11,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use bench::BenchArguments;
 use bench::gateway::byte_counts::{self, ByteCounts};
@@ -499,7 +500,8 @@ impl Bench<'_> {
         let mebibytes = 500;
         let send = || {
             load::send_mebibytes(pair.address, &self.upstreams.received, mebibytes)?;
-            pair.cpu_time_when_idle();
+            // With probes on these functions, a gateway never seems idle.
+            std::thread::sleep(Duration::from_secs(3));
             Ok(())
         };
         let dir = self.dir.join("byte-counts");
