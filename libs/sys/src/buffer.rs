@@ -1,4 +1,4 @@
-//! Memory for payloads in transit. It is lent from [pools](pool), so that it is wiped about once a
+//! Memory for payloads in transit. It is lent from pools, so that it is wiped about once a
 //! second, and not after each use. A flow owns a buffer only while that contains something.
 
 mod pool;
