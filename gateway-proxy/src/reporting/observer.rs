@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use collector_api::v1::{self, record::Event};
 
+use super::conversation::Active;
 use super::devices::Devices;
 use super::events::Events;
 use super::firewall_gaps::FirewallGaps;
@@ -149,7 +150,7 @@ impl<'a> Observer<'a> {
         let now = events.now;
         self.ticked_at = now;
         self.flows.log_news(events);
-        self.count(is_last, events);
+        let active = self.count(is_last, events);
         let interval_max = TALLY_INTERVAL_MAX.max(self.counters_interval);
         let is_forced = self.take_loss(now);
         if is_forced || now >= self.scanned_at + SCAN_INTERVAL {
@@ -176,6 +177,8 @@ impl<'a> Observer<'a> {
         let records = std::mem::take(&mut events.records);
         let has_news = !records.is_empty();
         self.shared.spool().append(records, is_last);
+        // After the records, since the collector ignores the activity of an unknown conversation.
+        self.shared.active().extend(active);
         if has_news {
             self.shared.appended.notify_one();
         }
@@ -203,9 +206,10 @@ impl<'a> Observer<'a> {
         is_due
     }
 
-    /// Reads the counters of flows, and logs them when it is time.
-    fn count(&mut self, is_last: bool, events: &mut Events) {
+    /// Reads the counters of flows, and logs them when it is time. Returns what was active.
+    fn count(&mut self, is_last: bool, events: &mut Events) -> Active {
         let now = events.now;
+        let mut active = Active::new();
         let is_failing = self.shared.state.is_failing();
         if !is_failing {
             self.counters_interval = self.options.counters_interval;
@@ -215,12 +219,8 @@ impl<'a> Observer<'a> {
         let is_due = is_last || is_late || hour_ms != self.hour_ms;
         if is_due || now >= self.swept_at + SWEEP_INTERVAL {
             let last_sweep = std::mem::replace(&mut self.swept_at, now);
-            self.flows.sweep(
-                last_sweep,
-                &mut self.shared.active(),
-                &mut self.tallies,
-                events,
-            );
+            self.flows
+                .sweep(last_sweep, &mut active, &mut self.tallies, events);
         }
         if is_due && self.options.is_edge {
             self.flows.log_counters(hour_ms, events);
@@ -231,6 +231,7 @@ impl<'a> Observer<'a> {
         if is_late && is_failing {
             self.counters_interval = (2 * self.counters_interval).min(HOUR);
         }
+        active
     }
 }
 

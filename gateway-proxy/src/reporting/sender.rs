@@ -11,10 +11,9 @@ use collector_api::{CollectorClient, v1};
 use common::backoff::{Backoff, jitter};
 use tokio::time::{sleep, timeout};
 
-use super::conversation::ActiveState;
+use super::conversation::{Active, ActiveState};
 use super::limits::{
-    REPORT_ACTIVITY_MAX, REPORT_INTERVAL, REPORT_RETRY_INTERVAL, REPORT_WARNING_DELAY,
-    STOP_SEND_TIMEOUT,
+    REPORT_INTERVAL, REPORT_RETRY_INTERVAL, REPORT_WARNING_DELAY, STOP_SEND_TIMEOUT,
 };
 use super::observation::ConversationKey;
 use super::shared::Shared;
@@ -56,9 +55,10 @@ async fn send_loop(shared: &Shared, client: &CollectorClient) {
     let mut answered_at = sys::clock::monotonic();
     let mut has_warned = false;
     let mut backoff = Backoff::new(REPORT_RETRY_INTERVAL, REPORT_INTERVAL);
+    let mut sent_early = Active::new();
     loop {
         let is_last = shared.closed.is_cancelled();
-        let sent = send(shared, client).await;
+        let sent = send(shared, client, &mut sent_early).await;
         shared
             .state
             .set_outcome(sent.as_ref().err().map(ToString::to_string));
@@ -100,7 +100,14 @@ enum SendError {
 }
 
 /// Sends one report. Returns how many records are left.
-async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendError> {
+///
+/// The collector ignores the activity of a conversation whose record it lacks. So activity that is
+/// sent while records are left stays in `sent_early`, and is repeated with the last of them.
+async fn send(
+    shared: &Shared,
+    client: &CollectorClient,
+    sent_early: &mut Active,
+) -> Result<u64, SendError> {
     let report = async |request: v1::ReportRequest| {
         let now_ms = sys::clock::wall_ms();
         let (log_id, acknowledged) = shared.spool().delivered();
@@ -125,15 +132,17 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendErro
         })
         .await?;
     }
-    let next = shared.spool().next();
-    let (mut outgoing, backlog) = next.map_err(SendError::Log)?;
-    let active: Vec<_> = {
-        let mut active = shared.active();
-        active
-            .extract_if(|_, _| true)
-            .take(REPORT_ACTIVITY_MAX)
-            .collect()
+
+    // The spool stays locked, so that no activity is newer than the records that are counted.
+    let (mut outgoing, backlog, active) = {
+        let mut spool = shared.spool();
+        let (outgoing, backlog) = spool.next().map_err(SendError::Log)?;
+        if backlog == 0 {
+            shared.repeat_active(std::mem::take(sent_early));
+        }
+        (outgoing, backlog, shared.take_active())
     };
+
     let (port, port_audit) = PORT.swap(None).map(Arc::unwrap_or_clone).unzip();
     let request = v1::ReportRequest {
         port,
@@ -147,18 +156,19 @@ async fn send(shared: &Shared, client: &CollectorClient) -> Result<u64, SendErro
     let is_empty = request.records.is_empty();
     if let Err(error) = report(request).await {
         shared.spool().release_adopted();
-        let mut newer = shared.active();
-        for (conversation, state) in active {
-            newer.entry(conversation).or_insert(state);
-        }
+        shared.repeat_active(active);
         return Err(error);
     }
+
     shared.spool().acknowledge(outgoing);
+    if backlog > 0 {
+        sent_early.extend(active);
+    }
     // A report without records is followed by a pause, whatever waits to be written.
     Ok(if is_empty { 0 } else { backlog })
 }
 
-fn activity((conversation, state): &(ConversationKey, ActiveState)) -> v1::Activity {
+fn activity((conversation, state): (&ConversationKey, &ActiveState)) -> v1::Activity {
     let now = sys::clock::monotonic();
     v1::Activity {
         conversation: Some(conversation.to_wire()),

@@ -7,6 +7,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::conversation::Active;
+use super::limits::REPORT_ACTIVITY_MAX;
 use super::spool::Spool;
 use super::state::ReportingState;
 
@@ -44,5 +45,24 @@ impl Shared {
 
     pub(super) fn active(&self) -> MutexGuard<'_, Active> {
         self.active.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Removes as much activity as fits into one report.
+    pub(super) fn take_active(&self) -> Active {
+        let mut active = self.active();
+
+        active
+            .extract_if(|_, _| true)
+            .take(REPORT_ACTIVITY_MAX)
+            .collect()
+    }
+
+    /// Puts activity into the next report again, unless its conversation has a newer state.
+    pub(super) fn repeat_active(&self, older: Active) {
+        let mut active = self.active();
+
+        for (conversation, state) in older {
+            active.entry(conversation).or_insert(state);
+        }
     }
 }

@@ -47,6 +47,8 @@ pub(crate) struct Received {
     known: HashSet<Vec<u8>>,
     pub(crate) repeated: usize,
     pub(crate) activity: Vec<v1::Activity>,
+    /// What came before the record of its conversation. The real collector ignores that too.
+    pub(crate) ignored_activity: Vec<v1::Activity>,
     /// Also those that it has not stored.
     pub(crate) reports: usize,
 }
@@ -221,13 +223,21 @@ impl Received {
     }
 
     fn store(&mut self, request: ReportRequest) {
-        self.activity.extend(request.activity);
         for bytes in request.records {
             if self.known.insert(bytes.clone()) {
                 self.records
                     .push((v1::Record::decode(&bytes[..]).unwrap(), bytes))
             } else {
                 self.repeated += 1
+            }
+        }
+
+        for activity in request.activity {
+            let is_known = |seen: &v1::ConversationSeen| seen.conversation == activity.conversation;
+            if self.conversations().any(is_known) {
+                self.activity.push(activity);
+            } else {
+                self.ignored_activity.push(activity);
             }
         }
     }

@@ -273,6 +273,34 @@ fn a_collector_that_hangs_or_has_another_identity_hinders_nothing() {
     });
 }
 
+/// Mutation: activity that was sent ahead of the backlog is not repeated.
+#[test]
+#[ignore = "ci: real processes"]
+fn the_only_answer_of_a_device_is_not_lost_ahead_of_a_backlog() {
+    let site = Site::speaking("hl7");
+    let collector = site.report("edge");
+    collector.set(Mode::Refuse);
+    site.edit("edge", "service =", "from = [\"127.0.0.1\"]\nservice =");
+    let _both = site.start_both();
+
+    // More records than one report takes. That report is repeated until its answer arrives.
+    for number in 0..2_000_u32 {
+        site.refused_from(IpAddr::from((0x7f01_0001 + number).to_be_bytes()));
+    }
+    site.reporting(|it| it.backlog > 2_000);
+    collector.set(Mode::LoseAnswer);
+
+    let has_ended = |activity: &[v1::Activity]| {
+        let answers = activity.last()?.answers.as_ref()?;
+        (answers.closed && answers.accepted_age_ms.is_some()).then_some(())
+    };
+    site.exchange(&hl7("MON"));
+    collector.until("early activity", |it| has_ended(&it.ignored_activity));
+
+    collector.set(Mode::Answer);
+    collector.until("the answer", |it| has_ended(&it.activity));
+}
+
 #[test]
 #[ignore = "ci: real processes"]
 fn a_successor_sends_what_its_predecessor_has_left() {

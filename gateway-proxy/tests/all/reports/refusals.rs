@@ -115,7 +115,7 @@ fn each_cause_on_the_path_to_the_server_is_reported_and_is_no_conversation() {
             (0, [0; 3])
         );
         assert_eq!(reported.facts(fact::ADDRESS), ["127.0.0.1"]);
-        reported.activity.is_empty().then_some(())
+        (reported.activity.is_empty() && reported.ignored_activity.is_empty()).then_some(())
     });
 }
 
