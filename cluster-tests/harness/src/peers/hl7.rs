@@ -119,6 +119,14 @@ pub(crate) fn message_about(
     framed(text.as_bytes())
 }
 
+/// The framed `message` with one more segment, which embeds a document of this many bytes.
+pub(crate) fn with_document(message: &[u8], bytes: usize) -> Vec<u8> {
+    let segments = &message[1..message.len() - END.len()];
+    let document = format!("OBX|2|ED|PDF||^AP^PDF^Base64^{}\r", "A".repeat(bytes));
+
+    framed(&[segments, document.as_bytes()].concat())
+}
+
 pub(crate) fn ack_for(control_id: &str) -> Vec<u8> {
     let text = format!(
         "MSH|^~\\&|EHR|HOSP|MON|ICU|20261124120001||ACK|A{control_id}|P|2.5\r\

@@ -15,9 +15,14 @@ use crate::scenario::sequences::keys::model::{Answer, Model};
 use crate::scenario::sequences::step::Step;
 
 impl World {
-    /// The bytes of the message with this name.
+    /// The bytes of the message with this name. Three in ten are large enough for direct I/O.
     pub(crate) fn message(name: &str) -> Vec<u8> {
-        hl7::message_from(name, name, "DOE^JANE")
+        let message = hl7::message_from(name, name, "DOE^JANE");
+
+        if name.ends_with(['2', '5', '8']) {
+            return hl7::with_document(&message, 2 * sys::append_file::DIRECT_BYTES_MIN);
+        }
+        message
     }
 
     pub(super) fn event(&mut self, event: Event, step: &Step, model: &Model) -> Answer {
