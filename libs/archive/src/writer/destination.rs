@@ -2,8 +2,8 @@
 //! the spool. Nothing is written to another folder at the archive's path (ADR 0090).
 //!
 //! ```text
-//! archive ── missing, hanging, another, older ──▶ spool ── it is back, or accepted ──▶ one segment
-//!    ▲                                                            moves between two commits
+//! archive ── missing, unreadable, hanging, ──▶ spool ── it is back, or accepted ──▶ one segment
+//!    ▲       another, older                                       moves between two commits
 //!    └───────────────────────── the spool is empty ─────────────────────────┘
 //! ```
 
@@ -268,7 +268,7 @@ impl Destination {
         }
     }
 
-    /// Records what the archive has by now, or leaves it if it has lost something.
+    /// Records what the archive has by now, or leaves it if it is unreadable or has lost something.
     fn watch(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
         self.prepare(writers)?;
         let Some(known) = self.settings.known.as_ref().filter(|_| !self.is_spooling) else {
@@ -281,8 +281,6 @@ impl Destination {
 
         match known.update_on(&self.archive.thread) {
             Ok(_) => self.fault.store(None),
-            // A disk that fails is still the right one, and writes to it are tried again.
-            Err(fault @ StoreFault::Unreadable(_)) => self.report(known.sentence(&fault)),
             Err(fault) => {
                 self.report(known.sentence(&fault));
                 self.begin_spool(writers)?;

@@ -4,6 +4,7 @@ use std::fs;
 
 use envelope::segment::{SegmentFormat, segment_name, side_car_name};
 use protocols::protocol::Protocol;
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::TestArchive;
 use super::fixture::{FORMAT_2, FORMATS, block_on, copy_dir, images, message, until};
@@ -108,6 +109,27 @@ fn a_flow_continues_while_the_disk_goes_and_returns() {
         mount(&rig);
         rig.restart();
         check_messages(&rig, &[0, 1, 2, 3, 4], 0);
+    }
+}
+
+// Mutation: a folder that cannot be read is written on.
+#[test]
+fn a_disk_that_answers_with_errors_is_left_for_the_spool() {
+    for format in FORMATS {
+        let rig = used(format);
+        let away = rig.path().with_extension("away");
+        let spool = spool_dir(rig.path().parent().unwrap());
+
+        // A link to itself takes the folder's place in one step, and fails every call.
+        std::os::unix::fs::symlink(rig.path(), &away).unwrap();
+        let exchange = || renameat_with(CWD, rig.path(), CWD, &away, RenameFlags::EXCHANGE);
+        exchange().unwrap();
+        wait_for_fault(&rig, "cannot be checked");
+        send(&rig, 1);
+        assert!(spool.join(segment_name(1)).exists());
+
+        exchange().unwrap();
+        check_messages(&rig, &[0, 1], 0);
     }
 }
 

@@ -53,7 +53,9 @@ impl Worker {
     pub(super) fn disk_answered(&mut self, answer: io::Result<()>) -> bool {
         match answer {
             Ok(()) => {
-                if self.stalled {
+                if self.stalled && self.destination.is_spooling() {
+                    tracing::info!("messages are written to the spool");
+                } else if self.stalled {
                     tracing::info!("the archive can be written again");
                 }
                 self.stalled = false;
