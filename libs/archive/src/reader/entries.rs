@@ -53,6 +53,8 @@ pub(super) struct EntryIterator {
     end: Option<EntryPosition>,
     /// Records that were skipped because their run is missing.
     orphans: u64,
+    /// The first damage that [`step_over_damage`](Self::step_over_damage) has skipped.
+    skipped_damage: Option<Error>,
 }
 
 impl EntryIterator {
@@ -136,6 +138,7 @@ impl EntryIterator {
             snapshot: None,
             end: None,
             orphans: 0,
+            skipped_damage: None,
         }
     }
 
@@ -205,10 +208,15 @@ impl EntryIterator {
             match self.step() {
                 Err(error) if !is_unanswered(&error) => {
                     tracing::warn!(%error, "skipping damaged entries");
+                    self.skipped_damage.get_or_insert(error);
                 }
                 stepped => return stepped,
             }
         }
+    }
+
+    pub(super) fn take_skipped_damage(&mut self) -> Option<Error> {
+        self.skipped_damage.take()
     }
 
     /// Steps over intact entries to the next error; `None` at the end of the series.

@@ -88,6 +88,10 @@ pub(super) fn follow(
             | Entry::Mark(_) => {}
         }
     }
+    if let Some(damage) = walk.take_skipped_damage() {
+        return Err(damage);
+    }
+
     let id = info.object_id;
     let message = format!("object {id} is still being written: ask again once it is listed");
     Err(Error::new(Reason::ObjectNotFound, message))

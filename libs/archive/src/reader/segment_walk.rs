@@ -216,8 +216,9 @@ impl SegmentWalk {
         };
         let length = length.map_err(|error| files.unreadable_segment(sequence, error))?;
 
-        // Only the newest one may end in a part of an entry: it is being written.
-        if (length > at && !is_newest) || is_cut(files, sequence, length)? {
+        // Only the newest one may end in a part of an entry, and only while it is being written.
+        let has_damaged_end = length > at && (!is_newest || has_ended_at(files, sequence, at)?);
+        if has_damaged_end || is_cut(files, sequence, length)? {
             return Err(files.damaged_segment(sequence, at));
         }
 
@@ -248,6 +249,20 @@ impl Source {
         };
         (item, fragment_bytes)
     }
+}
+
+/// Whether the segment has its index, and so was written whole, but has no entry `at` this offset.
+fn has_ended_at(files: &ArchiveLocation, sequence: u64, at: u64) -> Result<bool> {
+    if !matches!(Index::of(files, sequence), Ok(Some(_))) {
+        return Ok(false);
+    }
+
+    // The entry may have been completed since the walk was there.
+    let mut reader = files.open_segment(sequence)?;
+    reader.seek(at);
+    let step = reader.step();
+    let step = step.map_err(|error| files.unreadable_segment(sequence, error))?;
+    Ok(!matches!(step, Step::Entry(_)))
 }
 
 /// Whether a segment in a store has lost its end. The ledger there may not have it yet, but its

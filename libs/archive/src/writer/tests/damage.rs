@@ -6,7 +6,7 @@ use envelope::segment::{Entry, Item, SegmentFormat};
 use protocols::protocol::Protocol;
 
 use super::TestArchive;
-use super::fixture::{FORMATS, block_on, message, positions};
+use super::fixture::{FORMAT_2, FORMATS, block_on, message, positions};
 use crate::reader::Filter;
 
 const SEGMENT: &str = "0000000000000001.seg";
@@ -90,6 +90,33 @@ fn an_object_opens_in_spite_of_damage_between_its_fragments() {
         assert_eq!(rig.get(&objects[0]).unwrap(), body);
         assert!(rig.get(&objects[1]).is_err());
     }
+}
+
+// Mutation: the newest segment may end in anything, also if it has an index.
+#[test]
+fn zeros_at_the_end_of_a_stopped_archive_are_damage() {
+    let mut rig = TestArchive::start_in(FORMAT_2);
+    let mut flow = rig.open(Protocol::Hl7);
+    for part in [&b"\x0b"[..], &[b'x'; 40_000], &[b'y'; 40_000], b"\x1c\r"] {
+        flow.taps.to_service.record(part);
+        rig.flush();
+    }
+    rig.close(flow);
+    rig.stop();
+    let object = rig.objects().remove(0);
+
+    let path = rig.path().join(SEGMENT);
+    let mut bytes = std::fs::read(&path).unwrap();
+    let last = fragments(&path).pop().unwrap();
+    bytes[last.start..].fill(0);
+    std::fs::write(&path, &bytes).unwrap();
+
+    assert_eq!(rig.reader().verify_structure().unwrap().damaged, 1);
+    let copy = rig.path().with_extension("export");
+    let exported = rig.reader().export(&Filter::default(), &copy).unwrap();
+    assert_eq!(exported.damaged, 1);
+    let error = rig.get(&object).unwrap_err().to_string();
+    assert!(error.contains("is damaged at byte"), "{error}");
 }
 
 #[test]
