@@ -123,9 +123,9 @@ bench-kms *args:
 alias show := scenario
 
 # A scenario of the whole stack at any size: hl7, dicom, mqtt, http, clients, wire, canaries, keys,
-# tls, kills, unaccounted, days, abuse, disabled, contain, failmodes, endings, histories, failover,
-# routes, operator-week, worst-day, backup-size, power-cuts, carving, cold-start, captures,
-# fingerprints, collector-outage, kms-outage, hospital, siem, soak, sequences.
+# tls, kills, unaccounted, bulk-faults, days, abuse, disabled, contain, failmodes, endings,
+# histories, failover, routes, operator-week, worst-day, backup-size, power-cuts, carving,
+# cold-start, captures, fingerprints, collector-outage, kms-outage, hospital, siem, soak, sequences.
 scenario name *args:
     cargo build --release -p cluster-harness
     cargo build --release -p ward

@@ -102,6 +102,12 @@ enum Scenario {
         #[arg(long)]
         seed: Option<u64>,
     },
+    /// Large transfers while the archive's disk fails to sync, is full, and loses power.
+    BulkFaults {
+        /// Write through the page cache.
+        #[arg(long)]
+        no_direct_io: bool,
+    },
     /// Connections that must last for days: certificates expire, links fail, the core is replaced.
     Days {
         /// Hours.
@@ -239,6 +245,7 @@ fn run(scenario: Scenario, ward: &Path, dir: &Path) {
             kills,
             seed,
         } => stack::unaccounted(ward, dir, (messages, kills), or_random(seed)),
+        Scenario::BulkFaults { no_direct_io } => stack::bulk_faults(ward, dir, !no_direct_io),
         Scenario::Days {
             hours,
             connections,

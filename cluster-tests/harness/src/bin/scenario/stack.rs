@@ -175,6 +175,14 @@ pub(super) fn unaccounted(ward: &Path, dir: &Path, (messages, kills): (usize, us
     seen.check();
 }
 
+pub(super) fn bulk_faults(ward: &Path, dir: &Path, direct_io: bool) {
+    if scenario::bulk_faults::run(ward, dir, direct_io) {
+        println!("each byte is in the archive, or in a gap after a power cut");
+    } else {
+        println!("skipped: failing disks (only root can mount one; needs e2fsprogs)");
+    }
+}
+
 pub(super) fn days(ward: &Path, dir: &Path, (hours, connections): (usize, usize), seed: u64) {
     println!("seed {seed}");
     let size = days::Size {
