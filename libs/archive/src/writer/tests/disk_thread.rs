@@ -171,11 +171,18 @@ fn no_mark_passes_a_commit_of_another_series_that_fails() {
 
     let syncs = Syncs::of(dir.path());
     syncs.fail(&segment_name(1));
+    let committed = fs::read(&second).unwrap();
     for series in all {
         writers.of(series).append(&entry);
         writers.start_commit(series, 20, None);
     }
     writers.finish_write(true).unwrap().unwrap_err();
+    let is_skipped = fs::read(&second).unwrap() == committed;
+    assert!(
+        is_skipped,
+        "a write behind a failed one could follow a hole"
+    );
+
     writers
         .commit(images(), 30, 30, OpenFlows::default)
         .unwrap();
