@@ -12,7 +12,8 @@ pub struct ReportRequest {
     /// How many records of the log follow these.
     #[prost(uint64, tag = "3")]
     pub backlog: u64,
-    /// The conversations that carried bytes or opened a flow since the last answered request.
+    /// The conversations that carried bytes or opened a flow since the last answered request. One that
+    /// no record has named yet is ignored, so a gateway repeats them at the end of a backlog.
     #[prost(message, repeated, tag = "4")]
     pub activity: ::prost::alloc::vec::Vec<Activity>,
     /// The log that the gateway writes.
