@@ -127,7 +127,6 @@ use std::process::ExitCode;
 /// Runs the command that was typed, and answers with the exit code of the contract: 0 when it
 /// worked, 1 with one line `error[REASON]: …`, 2 when it was used wrongly, 10 with such a line from
 /// a node that was removed from its cluster.
-#[must_use]
 pub fn main() -> ExitCode {
     // Started through /proc/self/exe, a child would be listed as `exe`.
     drop(std::fs::write("/proc/self/comm", "ward"));

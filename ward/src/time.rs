@@ -9,7 +9,7 @@ pub(crate) use common::local_time::{formatted, local};
 use common::time::{parse_rfc3339, rfc3339_or_unknown, to_ms};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
-use jiff::{SignedDuration, Span, Zoned};
+use jiff::{SignedDuration, Span, ZonedDateTime};
 
 use crate::error::Failure;
 use crate::screen;
@@ -94,7 +94,7 @@ impl Period {
     fn in_zone(
         from: Option<&TypedTime>,
         to: Option<&TypedTime>,
-        now: &Zoned,
+        now: &ZonedDateTime,
     ) -> Result<Self, Error> {
         let begins = from.map(|from| from.resolve(now, Clock::At(Time::midnight())));
         let begins = begins.transpose()?;
@@ -102,7 +102,7 @@ impl Period {
             Some((from, begins)) if from.day.is_some() && to.is_time_of_day() => to.after(begins),
             Some(_) | None => to.resolve(now, Clock::EndOfDay),
         });
-        let ms = |time: Zoned| to_ms(time.timestamp()).unwrap_or(0);
+        let ms = |time: ZonedDateTime| to_ms(time.timestamp()).unwrap_or(0);
         let from_ms = begins.map(ms);
         let to_ms = ends.transpose()?.map(ms);
         match from_ms.zip(to_ms) {
@@ -138,7 +138,7 @@ impl TypedTime {
     }
 
     /// The instant; a day alone has the time `default`.
-    fn resolve(&self, now: &Zoned, default: Clock) -> Result<Zoned, Error> {
+    fn resolve(&self, now: &ZonedDateTime, default: Clock) -> Result<ZonedDateTime, Error> {
         let date = match self.day.unwrap_or(Day::Today) {
             Day::Today => now.date(),
             Day::Yesterday => now.date().saturating_sub(Span::new().days(1)),
@@ -149,7 +149,10 @@ impl TypedTime {
             TypedZone::Local | TypedZone::Abbreviation(_) => now.time_zone().clone(),
         };
         // Where the clocks skip midnight, a day begins with its first instant.
-        let first_instant = |date: Date| date.to_zoned(zone.clone()).map_err(|_| out_of_range());
+        let first_instant = |date: Date| {
+            date.to_zoned_datetime(zone.clone())
+                .map_err(|_| out_of_range())
+        };
         match self.clock.unwrap_or(default) {
             Clock::Now => Ok(now.clone()),
             Clock::EndOfDay => first_instant(date.tomorrow().map_err(|_| out_of_range())?),
@@ -159,7 +162,7 @@ impl TypedTime {
     }
 
     /// This time of day as the end of a period: on the day of `begins`, or in the night after it.
-    fn after(&self, begins: &Zoned) -> Result<Zoned, Error> {
+    fn after(&self, begins: &ZonedDateTime) -> Result<ZonedDateTime, Error> {
         let is_in_night = matches!(self.clock, Some(Clock::At(time))
             if begins.time().duration_since(time) >= NIGHT_MAX);
         let date = begins.date();
@@ -172,7 +175,7 @@ impl TypedTime {
     }
 
     /// Refuses a time that the clocks skip, and one that they repeat unless its zone is named.
-    fn instant(&self, civil: DateTime, zone: &TimeZone) -> Result<Zoned, Error> {
+    fn instant(&self, civil: DateTime, zone: &TimeZone) -> Result<ZonedDateTime, Error> {
         let shown = civil.strftime("%Y-%m-%d %H:%M");
         let offsets = match zone.to_ambiguous_timestamp(civil).offset() {
             AmbiguousOffset::Unambiguous { offset } => vec![offset],
@@ -185,7 +188,9 @@ impl TypedTime {
             }
         };
         let instants = offsets.iter().filter_map(|it| it.to_timestamp(civil).ok());
-        let mut instants: Vec<_> = instants.map(|it| it.to_zoned(zone.clone())).collect();
+        let mut instants: Vec<_> = instants
+            .map(|it| it.to_zoned_datetime(zone.clone()))
+            .collect();
         if let TypedZone::Abbreviation(name) = &self.zone {
             instants.retain(|it| it.strftime("%Z").to_string().eq_ignore_ascii_case(name));
             if instants.is_empty() {

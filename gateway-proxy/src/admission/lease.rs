@@ -73,7 +73,7 @@ impl ForwardingLease {
         let from_ns = nanoseconds(boottime).max(AT_ONCE);
         let if_unset = |known_ns| (known_ns == 0).then_some(from_ns);
         let from = &self.unlimited_from_ns;
-        from.fetch_update(Ordering::Relaxed, Ordering::Relaxed, if_unset)
+        from.try_update(Ordering::Relaxed, Ordering::Relaxed, if_unset)
             .ok();
     }
 

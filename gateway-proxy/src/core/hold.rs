@@ -145,7 +145,7 @@ async fn read_ahead(tunnel: &mut Tunnel, mut memory: MemoryReservation) -> Infal
             // Others may make room.
             sleep(MEMORY_RETRY_INTERVAL).await;
         } else if tunnel.read_more().await.is_err() {
-            return std::future::pending().await;
+            std::future::pending::<()>().await;
         }
     }
 }

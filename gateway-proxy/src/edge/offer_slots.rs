@@ -47,7 +47,7 @@ impl OfferSlots {
         let below = |idle| (idle < most).then_some(idle + 1);
         let taken = self
             .idle
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, below);
+            .try_update(Ordering::AcqRel, Ordering::Acquire, below);
         taken.is_ok().then(|| OfferSlot(Arc::clone(self)))
     }
 }

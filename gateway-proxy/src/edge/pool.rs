@@ -174,7 +174,7 @@ impl CoreConnector {
     fn count(self: &Arc<Self>) -> Option<IdleSlot> {
         let below = |count| (count < IDLE_TUNNELS_PER_DEVICE_MAX).then_some(count + 1);
         self.idle
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, below)
+            .try_update(Ordering::AcqRel, Ordering::Acquire, below)
             .ok()?;
         Some(IdleSlot(Arc::clone(self)))
     }

@@ -21,6 +21,6 @@ impl UntracedRun {
         let is_former = |stored| (stored == former_ms).then_some(since_ms);
         let _former = self
             .0
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, is_former);
+            .try_update(Ordering::AcqRel, Ordering::Acquire, is_former);
     }
 }

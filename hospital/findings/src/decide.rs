@@ -112,7 +112,7 @@ pub fn end_of_acceptance(now_ms: u64, period: Duration) -> u64 {
     let period_ms = u64::try_from(period.as_millis()).unwrap_or(u64::MAX);
     let end_ms = now_ms.saturating_add(period_ms);
     let day = timestamp(end_ms).filter(|_| period_ms >= DAY_MS);
-    let day = day.map(|it| it.to_zoned(TimeZone::try_system().unwrap_or(TimeZone::UTC)));
+    let day = day.map(|it| it.to_zoned_datetime(TimeZone::try_system().unwrap_or(TimeZone::UTC)));
     let last_second = day.and_then(|day| {
         day.end_of_day()
             .ok()?

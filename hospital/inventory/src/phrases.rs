@@ -21,7 +21,7 @@ pub fn clock(time_ms: u64, now_ms: u64) -> String {
     if SHOWS_WHOLE_TIMES.load(Ordering::Relaxed) {
         return common::local_time::local(time_ms);
     }
-    let local = |ms| Some(timestamp(ms)?.to_zoned(TimeZone::system()));
+    let local = |ms| Some(timestamp(ms)?.to_zoned_datetime(TimeZone::system()));
     let Some(time) = local(time_ms) else {
         return "an unknown time".to_owned();
     };

@@ -43,7 +43,7 @@ impl Layout<'_> {
                 row.refuse("it is above the header: move it below");
             } else if kind.is_none() && self.is_header(&row) {
                 kind = Some("a further header");
-                other_header = Some(row.line).filter(|_| !data.is_empty());
+                other_header = (!data.is_empty()).then_some(row.line);
             }
             match subtotals.get(&row.line) {
                 Some(Subtotal::Certain) => kind = kind.or(Some("a subtotal")),

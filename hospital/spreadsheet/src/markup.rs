@@ -21,7 +21,7 @@ impl Markup {
     /// Reads one part, as far as it is XML.
     pub(crate) fn read(&mut self, xml: impl BufRead) {
         let mut reader = Reader::from_reader(xml);
-        let mut text = Vec::new();
+        let mut text = String::new();
         let mut is_struck = false;
         let mut is_phonetic = false;
         let mut is_shared = false;
@@ -30,24 +30,24 @@ impl Markup {
             event.clear();
             match reader.read_event_into(&mut event) {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.local_name().as_ref() {
-                    b"si" | b"is" => (text, is_struck, is_phonetic) = (Vec::new(), false, false),
-                    b"strike" => is_struck |= flag(&tag, "val").unwrap_or(true),
-                    b"c" => is_shared = refers_to_shared_text(&tag),
-                    b"f" => is_shared = false,
-                    b"rPh" => is_phonetic = true,
-                    b"calcPr" => self.is_uncalculated = flag(&tag, "fullCalcOnLoad") == Some(true),
+                    "si" | "is" => (text, is_struck, is_phonetic) = (String::new(), false, false),
+                    "strike" => is_struck |= flag(&tag, "val").unwrap_or(true),
+                    "c" => is_shared = refers_to_shared_text(&tag),
+                    "f" => is_shared = false,
+                    "rPh" => is_phonetic = true,
+                    "calcPr" => self.is_uncalculated = flag(&tag, "fullCalcOnLoad") == Some(true),
                     _ => {}
                 },
                 Ok(Event::Text(index)) if is_shared => {
-                    self.has_wrong_index |= !index.trim_ascii().iter().all(u8::is_ascii_digit);
+                    self.has_wrong_index |=
+                        !index.trim_ascii().bytes().all(|it| it.is_ascii_digit());
                 }
-                Ok(Event::End(tag)) if tag.local_name().as_ref() == b"c" => is_shared = false,
-                Ok(Event::Text(part)) if !is_phonetic => text.extend_from_slice(&part),
-                Ok(Event::GeneralRef(name)) => text.extend([b"&", &name[..], b";"].concat()),
+                Ok(Event::End(tag)) if tag.local_name().as_ref() == "c" => is_shared = false,
+                Ok(Event::Text(part)) if !is_phonetic => text.push_str(&part),
+                Ok(Event::GeneralRef(name)) => text.extend(["&", &name, ";"]),
                 Ok(Event::End(tag))
-                    if is_struck && matches!(tag.local_name().as_ref(), b"si" | b"is") =>
+                    if is_struck && matches!(tag.local_name().as_ref(), "si" | "is") =>
                 {
-                    let text = String::from_utf8_lossy(&text);
                     let text = quick_xml::escape::unescape(&text).unwrap_or_default();
                     self.struck.insert(key(&crate::cell::clean(&text)));
                 }
@@ -68,12 +68,12 @@ fn key(text: &str) -> String {
 }
 
 fn refers_to_shared_text(cell: &BytesStart<'_>) -> bool {
-    matches!(cell.try_get_attribute("t"), Ok(Some(kind)) if &*kind.value == b"s")
+    matches!(cell.try_get_attribute("t"), Ok(Some(kind)) if &*kind.value == "s")
 }
 
 fn flag(tag: &BytesStart<'_>, name: &str) -> Option<bool> {
     let attribute = tag.try_get_attribute(name).ok()??;
-    Some(matches!(&*attribute.value, b"1" | b"true"))
+    Some(matches!(&*attribute.value, "1" | "true"))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! applications are written against cannot be removed or changed unnoticed: then this does not
 //! compile. Nothing here runs.
 
-#![expect(dead_code, reason = "that it compiles is the test")]
+#![expect(dead_code, unreachable_code, reason = "that it compiles is the test")]
 #![allow(
     clippy::all,
     reason = "calls in the plainest form, one after the other"

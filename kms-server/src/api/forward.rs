@@ -28,7 +28,7 @@ pub(crate) async fn to_leader(
     let Some((leader, member)) = node.replica.leader().filter(|(id, _)| *id != node.id) else {
         return Err(ApiError::not_leader(None));
     };
-    let encoded = postcard::to_stdvec(&write)
+    let encoded = postcard::to_vec(&write)
         .map_err(|_| ApiError::internal("a write cannot be encoded for the leader"))?;
 
     // The caller of such a write may get no second answer, so the first is worth the wait.
@@ -73,7 +73,7 @@ pub(crate) async fn execute_forwarded(
     let write = postcard::from_bytes(intent)
         .map_err(|_| ApiError::invalid("the forwarded write cannot be decoded"))?;
     let (result, index) = execute(node, write).await?;
-    let outcome = postcard::to_stdvec(&result)
+    let outcome = postcard::to_vec(&result)
         .map_err(|_| ApiError::internal("the result of a forwarded write cannot be encoded"))?;
     Ok((outcome.into(), index))
 }

@@ -65,8 +65,7 @@ impl Source<'_> {
             .expect("an id has 16 bytes");
         let mut prepared = self.prepare(export, &summary, &backup_id)?;
         (prepared.header.location, prepared.header.name) = describe(&backup_id);
-        prepared.header.wraps =
-            hex::encode(postcard::to_stdvec(&summary.ring.seals).map_err(other)?);
+        prepared.header.wraps = hex::encode(postcard::to_vec(&summary.ring.seals).map_err(other)?);
         let terms = summary.ring.live_terms().into_iter();
         for term in terms.filter(|term| *term >= FIRST_ERASABLE_TERM) {
             let record = self.erase_keys.load(term)?.ok_or(BackupError::Rotating)?;
@@ -235,7 +234,7 @@ impl Body {
 
     fn add(&mut self, entry: &Entry, file: &mut Parts<impl Write>) -> Result<(), BackupError> {
         self.entry.clear();
-        self.entry = postcard::to_extend(entry, std::mem::take(&mut self.entry)).map_err(other)?;
+        postcard::to_extend(entry, &mut self.entry).map_err(other)?;
         self.sealer
             .update(&length(&self.entry)?, &mut self.sealed)
             .map_err(other)?;

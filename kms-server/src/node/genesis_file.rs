@@ -10,7 +10,7 @@ use crate::state::commands::Genesis;
 /// Writes it, durably.
 pub(crate) fn store(layout: &Layout, genesis: &Genesis) -> Result<(), NodeError> {
     let path = layout.genesis();
-    let bytes = postcard::to_stdvec(genesis).map_err(io::Error::other);
+    let bytes = postcard::to_vec(genesis).map_err(io::Error::other);
     bytes
         .and_then(|bytes| sys::file::write_atomic(&path, &bytes, 0o600))
         .map_err(|error| file_error(path, "cannot be written", error))

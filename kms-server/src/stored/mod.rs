@@ -71,7 +71,7 @@ fn check<T: Serialize + DeserializeOwned>(name: &str, values: &[T]) {
 }
 
 fn write(value: &impl Serialize) -> String {
-    hex::encode(postcard::to_stdvec(value).unwrap())
+    hex::encode(postcard::to_vec(value).unwrap())
 }
 
 /// The names of an enum's variants in their order; none for a struct.

@@ -10,7 +10,7 @@ use crate::state::*;
 fn roles_keep_their_bits() {
     let each = OperatorRole::ALL.map(|role| OperatorRoles::from_iter([role]));
     check("OperatorRoles", &each);
-    let bits = each.map(|roles| postcard::to_stdvec(&roles).unwrap()[0]);
+    let bits = each.map(|roles| postcard::to_vec(&roles).unwrap()[0]);
     assert_eq!(bits, [1, 2, 4, 8, 16]);
 }
 

@@ -131,8 +131,8 @@ async fn a_node_that_is_cut_off_grants_no_lease() {
     let edge = cluster.enlist(Role::Gateway, "edge").await;
     edge.renew_lease().await.unwrap();
     let folder = cluster.dir.path().join("gateway-edge");
-    for at in 0..2 {
-        cluster.nodes[at].stop().await;
+    for node in &mut cluster.nodes[..2] {
+        node.stop().await;
     }
     let client = kms_client::Client::builder()
         .dir(folder)

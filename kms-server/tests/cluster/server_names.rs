@@ -18,8 +18,7 @@ async fn finds(cluster: &Cluster, n: usize, name: &str) -> bool {
     let operator = IdentityDir::new(cluster.dir.path().join("operator"));
     let mut roots = RootCertStore::empty();
     roots.add(operator.load().unwrap().ca()[0].clone()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider)
+    let config = ClientConfig::builder_with_provider(net::tls::provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)

@@ -47,8 +47,8 @@ async fn a_node_without_a_quorum_only_reports_the_cluster_s_status() {
     cluster.operator().create_key("billing").await.unwrap();
     let last = cluster.operator_at(3);
     last.list_keys("").await.unwrap();
-    for at in 0..2 {
-        cluster.nodes[at].stop().await;
+    for node in &mut cluster.nodes[..2] {
+        node.stop().await;
     }
     eventually("keys are listed no longer", || async {
         let refused = last.list_keys("").await.err();

@@ -3,7 +3,7 @@
 
 use std::sync::LazyLock;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 
 use crate::time::{parse_rfc3339, timestamp};
@@ -37,8 +37,8 @@ pub fn with_local_times(sentence: &str) -> String {
 }
 
 /// `None` beyond the year 9999.
-pub fn zoned(zone: &TimeZone, ms: u64) -> Option<Zoned> {
-    Some(timestamp(ms)?.to_zoned(zone.clone()))
+pub fn zoned(zone: &TimeZone, ms: u64) -> Option<ZonedDateTime> {
+    Some(timestamp(ms)?.to_zoned_datetime(zone.clone()))
 }
 
 pub fn formatted_in(zone: &TimeZone, ms: u64, format: &str) -> String {

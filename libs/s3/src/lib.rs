@@ -231,7 +231,13 @@ impl S3Store {
 
     fn client(&self) -> Result<Bucket> {
         // The HTTP client takes the provider of the process; there is none but ring's in the tree.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        #[expect(
+            deprecated,
+            reason = "ring is Ward's only provider; what is stored is sealed"
+        )]
+        let provider = rustls::crypto::ring::default_provider();
+        drop(provider.install_default());
+
         let mut options = ClientOptions::new()
             .with_timeout(REQUEST_TIMEOUT)
             .with_connect_timeout(CONNECT_TIMEOUT);

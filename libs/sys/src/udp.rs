@@ -61,8 +61,10 @@ pub fn receive(
     #[expect(unsafe_code, reason = "structures of C with private padding")]
     // SAFETY: all fields are plain numbers or raw pointers.
     let (mut headers, mut slots): ([libc::mmsghdr; BATCH], [Slot; BATCH]) = unsafe { zeroed() };
-    let parts = buffer[..BATCH_BYTES].chunks_exact_mut(SLOT_BYTES);
-    for ((header, (vector, name, control)), part) in headers.iter_mut().zip(&mut slots).zip(parts) {
+    let (parts, _) = buffer[..BATCH_BYTES].as_chunks_mut::<SLOT_BYTES>();
+    for ((header, (vector, name, control)), part) in
+        headers.iter_mut().zip(&mut slots).zip(&mut *parts)
+    {
         (vector.iov_base, vector.iov_len) = (part.as_mut_ptr().cast(), part.len());
         let header = &mut header.msg_hdr;
         (header.msg_iov, header.msg_iovlen) = (std::ptr::from_mut(vector), 1);
@@ -86,7 +88,7 @@ pub fn receive(
     let count = usize::try_from(count).map_err(|_| io::Error::last_os_error())?;
     let now_ms = crate::clock::kernel_wall_ms();
     let received = headers[..count].iter().zip(&slots);
-    for ((header, (_, name, control)), part) in received.zip(buffer.chunks_exact(SLOT_BYTES)) {
+    for ((header, (_, name, control)), part) in received.zip(parts) {
         let arrived_ms = control.wall_ms().unwrap_or(now_ms);
         each(Datagram {
             bytes: &part[..header.msg_len as usize],

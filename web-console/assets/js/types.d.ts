@@ -18,12 +18,7 @@ type State =
   | "revoked"
   | "retired";
 type Protection =
-  | "not_enrolled"
-  | "plaintext"
-  | "past_ward"
-  | "all_but_last_metre"
-  | "all_the_way"
-  | "not_known";
+  "not_enrolled" | "plaintext" | "past_ward" | "all_but_last_metre" | "all_the_way" | "not_known";
 /** The fields that the page names. It shows further ones as device-fields.js lists them. */
 type Field =
   | "vendor"
@@ -253,8 +248,7 @@ interface DeviceData {
       images: { version: string; why: string }[];
     } | null;
     routes:
-      | { service: string; rules: [string, string[]][]; audit: { summary: string } | null }[]
-      | null;
+      { service: string; rules: [string, string[]][]; audit: { summary: string } | null }[] | null;
   };
 }
 

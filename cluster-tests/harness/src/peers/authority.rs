@@ -71,7 +71,10 @@ impl Issued {
         let certificate = CertificateDer::from_pem_slice(self.chain.as_bytes()).expect("PEM");
         let key = PrivateKeyDer::from_pem_slice(self.key.as_bytes()).expect("PEM");
 
-        let builder = ServerConfig::builder().with_no_client_auth();
+        let builder = ServerConfig::builder_with_provider(net::tls::provider())
+            .with_safe_default_protocol_versions()
+            .expect("ring has TLS 1.3")
+            .with_no_client_auth();
         let config = builder.with_single_cert(vec![certificate], key);
         Arc::new(config.expect("its own key"))
     }

@@ -133,12 +133,12 @@ impl Run {
         loop {
             match reader.read_event() {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => match tag.name().as_ref() {
-                    b"nmaprun" => {
+                    "nmaprun" => {
                         run.start = text(&tag, "start");
                         run.has_script_timeout = text(&tag, "args").contains("-script-timeout");
                         options.scripts = nmap_scripts::selection(&text(&tag, "args"));
                     }
-                    b"scaninfo" => add_ports(options, &tag),
+                    "scaninfo" => add_ports(options, &tag),
                     _ => {}
                 },
                 Ok(Event::Eof) | Err(_) => return run,
@@ -174,9 +174,9 @@ impl Host {
         loop {
             match reader.read_event() {
                 Ok(Event::Start(tag) | Event::Empty(tag)) => host.read(&tag),
-                Ok(Event::End(tag)) if tag.name().as_ref() == b"host" => return Some(host),
+                Ok(Event::End(tag)) if tag.name().as_ref() == "host" => return Some(host),
                 // A port that has no readable state was not found to be closed.
-                Ok(Event::End(tag)) if tag.name().as_ref() == b"port" => {
+                Ok(Event::End(tag)) if tag.name().as_ref() == "port" => {
                     std::mem::take(&mut host.has_port_state).then_some(())?;
                 }
                 Ok(Event::Eof) | Err(_) => return None,
@@ -188,35 +188,35 @@ impl Host {
     fn read(&mut self, tag: &BytesStart<'_>) {
         let text = |name| text(tag, name);
         match tag.name().as_ref() {
-            b"host" => {
+            "host" => {
                 self.time = text("endtime");
                 self.is_incomplete = text("timedout") == "true";
             }
-            b"status" => self.read_status(tag),
-            b"address" if text("addrtype") == "mac" => self.mac = unicast_mac(&text("addr")),
-            b"address" => self.address = text("addr").parse().ok(),
-            b"hostname" => self.hostname = Some(text("name")).filter(|name| is_hostname(name)),
-            b"port" => {
+            "status" => self.read_status(tag),
+            "address" if text("addrtype") == "mac" => self.mac = unicast_mac(&text("addr")),
+            "address" => self.address = text("addr").parse().ok(),
+            "hostname" => self.hostname = Some(text("name")).filter(|name| is_hostname(name)),
+            "port" => {
                 self.port = Transport::parse(&text("protocol")).zip(text("portid").parse().ok());
                 self.is_incomplete |= self.port.is_none() && text("protocol") != "sctp";
             }
-            b"state" => {
+            "state" => {
                 let state = text("state");
                 if state == "closed" && self.ping_ttl == Some(text("reason_ttl")) {
                     self.is_refusal_ambiguous = false;
                 }
                 self.read_port_state(&state);
             }
-            b"extraports" => {
+            "extraports" => {
                 self.has_port_results = true;
                 self.has_port_answered |= text("state") == "closed";
                 self.scan.has_unanswered_udp |= text("state") == "open|filtered";
             }
-            b"service" if text("method") == "probed" => {
+            "service" if text("method") == "probed" => {
                 self.name_port(&text("name"), &text("tunnel"))
             }
-            b"hostscript" => self.port = None,
-            b"script" => self.add_script(text("id"), &text("output")),
+            "hostscript" => self.port = None,
+            "script" => self.add_script(text("id"), &text("output")),
             _ => {}
         }
     }
@@ -349,7 +349,6 @@ impl Host {
 fn text(tag: &BytesStart<'_>, name: &str) -> String {
     let value = tag.try_get_attribute(name).ok().flatten();
     let value = value.map(|it| it.value).unwrap_or_default();
-    let value = String::from_utf8_lossy(&value);
     let value = quick_xml::escape::unescape(&value);
     value.map(|it| it.into_owned()).unwrap_or_default()
 }

@@ -90,13 +90,13 @@ fn append(config: &FileConfig, lines: &str) -> io::Result<()> {
         rotate(&config.path)?;
         (file, bytes) = open(&config.path)?;
     }
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     match bytes.checked_sub(1) {
         Some(offset) => file.read_exact_at(&mut last, offset)?,
         None => sys::file::sync_dir(folder(&config.path))?,
     }
     // A crash may have left a part of a line; its record is sent again.
-    let separator = if last == [b'\n'] { "" } else { "\n" };
+    let separator = if &last == b"\n" { "" } else { "\n" };
     let written = file.write_all([separator, lines].concat().as_bytes());
     let synced = written.and_then(|()| sys::durable::sync_data(&file));
     if synced.is_err() && file.metadata().is_ok_and(|it| it.len() > bytes) {

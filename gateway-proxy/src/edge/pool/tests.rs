@@ -8,7 +8,10 @@ use super::*;
 use crate::limits::SPARE_DIALS_MAX;
 
 fn pool(health: &Arc<CoreHealth>) -> Arc<TunnelPool> {
-    let config = ClientConfig::builder().with_root_certificates(RootCertStore::empty());
+    let config = ClientConfig::builder_with_provider(net::tls::provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(RootCertStore::empty());
     let credentials = Credentials::default();
     credentials.replace(Arc::new(config.with_no_client_auth()));
     let connector = CoreConnector::new(

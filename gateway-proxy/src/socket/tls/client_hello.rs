@@ -134,7 +134,7 @@ fn offer(hello: &[u8]) -> Option<OfferedVersion> {
         let body = extensions.long()?;
         if kind == SUPPORTED_VERSIONS {
             let versions = Reader(body).short()?;
-            if versions.chunks_exact(2).any(|version| version == [3, 4]) {
+            if versions.as_chunks().0.contains(&[3, 4]) {
                 return Some(OfferedVersion::Tls13);
             }
         }
@@ -153,8 +153,10 @@ fn in_old_form(bytes: &[u8]) -> Result<OfferedVersion, Missing> {
 }
 
 fn has_recommended(suites: &[u8]) -> bool {
-    let mut suites = suites.chunks_exact(2);
-    suites.any(|suite| RECOMMENDED.contains(&u16::from_be_bytes([suite[0], suite[1]])))
+    let (suites, _) = suites.as_chunks();
+    suites
+        .iter()
+        .any(|suite| RECOMMENDED.contains(&u16::from_be_bytes(*suite)))
 }
 
 /// Takes bytes off the front.

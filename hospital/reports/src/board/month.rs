@@ -29,7 +29,7 @@ impl Month {
 
     pub(super) fn range_ms(self) -> Range<u64> {
         let start_ms = |date: Date| {
-            let start = date.to_zoned(TimeZone::UTC).ok()?;
+            let start = date.to_zoned_datetime(TimeZone::UTC).ok()?;
             to_ms(start.timestamp())
         };
         let next = self.0.saturating_add(1.month());

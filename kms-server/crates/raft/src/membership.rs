@@ -22,7 +22,7 @@ use crate::network::{ChannelKind, PeerChannels, request_for};
 use crate::{AppliedState, Member, RaftHandle, ReplicaConfig, TimerFactor, TypeConfig};
 
 type Change = ChangeMembers<NodeId, Member>;
-type ChangeError = RaftError<TypeConfig, ClientWriteError<TypeConfig>>;
+type ChangeError = Box<RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
 /// Updates the membership: the leader for all members, every node for its own address.
 #[derive(Debug)]
@@ -319,7 +319,7 @@ impl Membership {
         let retained = retain == Retain::Everybody;
         let changing = self.raft.change_membership(change, retained);
         match tokio::time::timeout(MEMBERSHIP_TIMEOUT, changing).await {
-            Ok(changed) => changed.map(drop),
+            Ok(changed) => changed.map(drop).map_err(Box::new),
             // Without a quorum it waits in the log; the next step checks the result.
             Err(_) => Ok(()),
         }

@@ -49,11 +49,11 @@ impl ChunkOpener {
             self.open_pending(out)?;
         }
         // A full chunk is never the last one, so it can be opened before more is known.
-        let mut chunks = sealed.chunks_exact(SEALED_CHUNK_BYTES);
-        for chunk in &mut chunks {
+        let (chunks, rest) = sealed.as_chunks::<SEALED_CHUNK_BYTES>();
+        for chunk in chunks {
             self.open_chunk(chunk, out)?;
         }
-        self.pending.extend_from_slice(chunks.remainder());
+        self.pending.extend_from_slice(rest);
         self.usable()
     }
 

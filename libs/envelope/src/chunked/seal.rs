@@ -56,11 +56,11 @@ impl ChunkSealer {
             self.seal_pending(head, out)?;
             plaintext = rest;
         }
-        let mut chunks = plaintext.chunks_exact(CHUNK_BYTES);
-        for chunk in &mut chunks {
+        let (chunks, rest) = plaintext.as_chunks::<CHUNK_BYTES>();
+        for chunk in chunks {
             self.seal_chunk([chunk, &[]], out)?;
         }
-        self.pending.extend_from_slice(chunks.remainder());
+        self.pending.extend_from_slice(rest);
         Ok(())
     }
 

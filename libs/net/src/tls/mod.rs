@@ -47,7 +47,7 @@ use common::reason::Reason;
 
 /// What a connection between processes of Ward uses.
 fn provider_for(preference: Preference) -> Arc<CryptoProvider> {
-    let mut provider = rustls::crypto::ring::default_provider();
+    let mut provider = Arc::unwrap_or_clone(provider());
     preference.order(&mut provider.cipher_suites);
     provider.kx_groups = KeyExchange::of_process().groups();
     Arc::new(provider)

@@ -347,7 +347,7 @@ fn shake_choosing(
     Result<ServerConnection, rustls::Error>,
 ) {
     let provider = |choice: KeyExchange| {
-        let mut provider = rustls::crypto::ring::default_provider();
+        let mut provider = Arc::unwrap_or_clone(super::provider());
         provider.kx_groups = choice.groups();
         Arc::new(provider)
     };

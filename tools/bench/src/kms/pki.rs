@@ -47,7 +47,9 @@ impl Pki {
 
     pub fn client(&self) -> Arc<ClientConfig> {
         let (chain, key) = self.own();
-        let config = ClientConfig::builder()
+        let config = ClientConfig::builder_with_provider(net::tls::provider())
+            .with_safe_default_protocol_versions()
+            .expect("ring has TLS 1.3")
             .with_root_certificates(self.roots())
             .with_client_auth_cert(chain, key);
         let mut config = config.expect("a key and its certificate");
@@ -58,8 +60,11 @@ impl Pki {
     /// For a gRPC server that demands a certificate.
     pub fn server(&self) -> Arc<ServerConfig> {
         let (chain, key) = self.own();
-        let clients = WebPkiClientVerifier::builder(self.roots()).build();
-        let config = ServerConfig::builder()
+        let clients =
+            WebPkiClientVerifier::builder_with_provider(self.roots(), net::tls::provider()).build();
+        let config = ServerConfig::builder_with_provider(net::tls::provider())
+            .with_safe_default_protocol_versions()
+            .expect("ring has TLS 1.3")
             .with_client_cert_verifier(clients.expect("an authority"))
             .with_single_cert(chain, key);
         let mut config = config.expect("a key and its certificate");

@@ -40,11 +40,10 @@ pub(super) fn conclusion(report: &Report) -> Text {
         accepted(report, exposure),
         unchecked(report, exposure),
         since_then(report, exposure),
-        Some(
+        (exposure.serious() > 0).then(|| {
             "These are weaknesses or alarms, not proof of attacks or of harm to patients."
-                .to_owned(),
-        )
-        .filter(|_| exposure.serious() > 0),
+                .to_owned()
+        }),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
     Text::new(headline(exposure), sentences.join(" "))

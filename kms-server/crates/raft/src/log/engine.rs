@@ -58,8 +58,8 @@ impl StoredEntry {
     pub(super) fn new(entry: &EntryOf<TypeConfig>) -> io::Result<Self> {
         let index = entry.index();
         let mut message = BytesValue::new();
-        message.value =
-            postcard::to_extend(entry, index.to_be_bytes().to_vec()).map_err(damaged)?;
+        message.value = index.to_be_bytes().to_vec();
+        postcard::to_extend(entry, &mut message.value).map_err(damaged)?;
         let format = match &entry.payload {
             EntryPayload::Normal(proposal) => proposal.command.format(),
             EntryPayload::Blank | EntryPayload::Membership(_) => FORMAT_FIRST,
@@ -139,7 +139,7 @@ impl Batch {
     }
 
     fn put(&mut self, name: &[u8], value: &impl Serialize) -> io::Result<()> {
-        let bytes = postcard::to_stdvec(value).map_err(damaged)?;
+        let bytes = postcard::to_vec(value).map_err(damaged)?;
         self.log
             .put(GROUP, name.to_vec(), bytes)
             .map_err(engine_error)
@@ -353,7 +353,7 @@ fn decode(message: &BytesValue) -> io::Result<EntryOf<TypeConfig>> {
     postcard::from_bytes(bytes).map_err(damaged)
 }
 
-fn damaged(error: postcard::Error) -> io::Error {
+fn damaged(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 

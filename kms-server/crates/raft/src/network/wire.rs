@@ -65,7 +65,7 @@ pub(super) fn unpack<T: DeserializeOwned>(message: &RaftMessage) -> Result<T, St
 
 /// postcard of a message.
 pub(super) fn to_bytes(message: &impl Serialize) -> Result<Vec<u8>, Status> {
-    postcard::to_stdvec(message).map_err(|_| Status::internal("a Raft message does not encode"))
+    postcard::to_vec(message).map_err(|_| Status::internal("a Raft message does not encode"))
 }
 
 /// A message from its postcard.

@@ -41,7 +41,7 @@ impl<W: Write> SnapshotWriter<W> {
         };
         writer.put(MAGIC)?;
         writer.put(&format.to_be_bytes())?;
-        let meta = postcard::to_stdvec(meta).map_err(invalid)?;
+        let meta = postcard::to_vec(meta).map_err(invalid)?;
         writer.put_sized(&meta, SNAPSHOT_META_BYTES_MAX)?;
         Ok(writer)
     }
@@ -49,7 +49,7 @@ impl<W: Write> SnapshotWriter<W> {
     /// Adds a record; they come in the order of their ids.
     pub(crate) fn record(&mut self, id: &RecordId, record: &Record) -> io::Result<()> {
         self.records += 1;
-        let record = postcard::to_stdvec(&(id, record)).map_err(invalid)?;
+        let record = postcard::to_vec(&(id, record)).map_err(invalid)?;
         self.put_sized(&record, SNAPSHOT_RECORD_BYTES_MAX)
     }
 
@@ -168,6 +168,6 @@ fn damaged(what: &'static str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }
 
-fn invalid(error: postcard::Error) -> io::Error {
+fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }

@@ -47,7 +47,8 @@ impl StoredChange {
 
     pub(super) fn seal(&self) -> io::Result<([u8; 8], Vec<u8>)> {
         let key = self.log_id.index.to_be_bytes();
-        let mut sealed = postcard::to_extend(self, vec![0; CHECKSUM_BYTES]).map_err(invalid)?;
+        let mut sealed = vec![0; CHECKSUM_BYTES];
+        postcard::to_extend(self, &mut sealed).map_err(invalid)?;
         let checksum = checksum(&key, &sealed[CHECKSUM_BYTES..]);
         sealed[..CHECKSUM_BYTES].copy_from_slice(&checksum);
         Ok((key, sealed))
@@ -73,7 +74,7 @@ impl StoredChange {
 
 /// The size of a write in a stored change.
 pub(super) fn encoded_bytes(write: &Write) -> io::Result<usize> {
-    postcard::experimental::serialized_size(write).map_err(invalid)
+    postcard::serialized_size(write).map_err(invalid)
 }
 
 fn checksum(key: &[u8], step: &[u8]) -> [u8; CHECKSUM_BYTES] {
@@ -87,7 +88,7 @@ pub(super) fn corrupt(what: &'static str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }
 
-fn invalid(error: postcard::Error) -> io::Error {
+fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 

@@ -59,7 +59,7 @@ pub(super) fn intact_summary(dir: &Path, sequence: u64) -> io::Result<Option<Sum
         return Ok(Some(index.summary().clone()));
     }
     match scan(dir, sequence, None) {
-        Ok(found) => Ok(Some(found.summary).filter(|_| found.damaged_at.is_none())),
+        Ok(found) => Ok(found.damaged_at.is_none().then_some(found.summary)),
         Err(error) if [InvalidData, NotFound].contains(&error.kind()) => Ok(None),
         Err(error) => Err(error),
     }

@@ -96,14 +96,14 @@ proptest! {
         sizes in proptest::collection::vec(1_usize..64, 1..16),
     ) {
         let whole = talk(protocol, &events, &[usize::MAX]);
-        for side in 0..2 {
+        for (side, objects) in whole.objects.iter().enumerate() {
             let sent = events.iter().filter(|(by, _)| *by == side);
             let sent = sent.filter_map(|(_, event)| match event {
                 Event::Receives(part) => Some(&part[..]),
                 Event::Pauses | Event::IsNeeded | Event::Loses => None,
             });
             let sent: Vec<u8> = sent.collect::<Vec<_>>().concat();
-            let objects = whole.objects[side].iter();
+            let objects = objects.iter();
             let joined: Vec<u8> = objects.flat_map(|((bytes, _), _)| bytes.clone()).collect();
             prop_assert_eq!(joined, sent);
         }
