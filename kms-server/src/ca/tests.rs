@@ -120,7 +120,7 @@ fn serials_differ_and_are_positive() {
 
 #[test]
 fn names_that_a_request_asks_for_are_ignored() {
-    let key = KeyPair::generate().unwrap();
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let mut parameters = CertificateParams::new(vec!["evil.example".to_owned()]).unwrap();
     let operator = "spiffe://hospital.test/operator/root".try_into().unwrap();
     parameters

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 
 /// The only cryptography that TLS may use here. Always named, never the process default: a second
 /// provider in the tree would make the default ambiguous.
@@ -12,5 +13,9 @@ use rustls::crypto::CryptoProvider;
     reason = "it has no post-quantum key exchange, which `tls` adds (ADR 0035)"
 )]
 pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    Arc::new(CryptoProvider {
+        // The library prefers P-384, which takes several times as long as X25519.
+        kx_groups: vec![X25519, SECP256R1, SECP384R1],
+        ..rustls::crypto::ring::default_provider()
+    })
 }

@@ -36,7 +36,7 @@ impl Authority {
     /// # Panics
     /// When the name is not ASCII.
     pub fn new(name: &str) -> Self {
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.distinguished_name.push(DnType::CommonName, name);
@@ -104,5 +104,8 @@ fn certificate_params(name: &str, until: CertificateExpiry) -> (CertificateParam
         CertificateExpiry::Later => date_time_ymd(2090, 1, 1),
         CertificateExpiry::Past => date_time_ymd(2001, 1, 1),
     };
-    (params, KeyPair::generate().expect("a key"))
+    (
+        params,
+        KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key"),
+    )
 }

@@ -35,7 +35,7 @@ pub(super) struct Hospital {
 impl Hospital {
     pub(super) fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let key = KeyPair::generate().unwrap();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let name = &mut params.distinguished_name;
@@ -62,7 +62,7 @@ impl Hospital {
     }
 
     pub(super) fn issue_until(&self, name: &str, until: SystemTime) -> CertificateFiles {
-        let key = KeyPair::generate().unwrap();
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let mut params = CertificateParams::new([name.to_owned()]).unwrap();
         // OpenSSL takes a certificate for its own issuer when both have one name.
         params.distinguished_name.push(DnType::CommonName, name);

@@ -32,7 +32,7 @@ async fn a_foreign_certificate_is_named() {
     let cluster = Cluster::start().await;
     let foreign_ca = Authority::new("ward.test");
     // A folder with the right authority but a certificate of another cluster.
-    let key = rcgen::KeyPair::generate().unwrap();
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let csr = rcgen::CertificateParams::default()
         .serialize_request(&key)
         .unwrap();

@@ -48,7 +48,7 @@ impl Hospital {
         self.names.add_node(marks.names.clone());
         self.names.add_identity(name);
 
-        let key = rcgen::KeyPair::generate().unwrap();
+        let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         let request = rcgen::CertificateParams::default().serialize_request(&key);
         let request = CertificateRequest::verify(request.unwrap().der()).unwrap();
         let now_ms = sys::clock::wall_ms();

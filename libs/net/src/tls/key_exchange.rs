@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 
 use rustls::crypto::SupportedKxGroup;
-use rustls::crypto::ring::DEFAULT_KX_GROUPS;
 use rustls::{AlertDescription, CommonState, NamedGroup, PeerIncompatible};
 
 use super::hybrid::X25519_MLKEM768;
+use crate::crypto_provider::provider;
 
 /// The groups that a process offers and accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,9 +40,9 @@ impl KeyExchange {
     /// The preferred group is the first.
     pub(super) fn groups(self) -> Vec<&'static dyn SupportedKxGroup> {
         match self {
-            Self::HybridPreferred => [&[X25519_MLKEM768][..], DEFAULT_KX_GROUPS].concat(),
+            Self::HybridPreferred => [&[X25519_MLKEM768][..], &provider().kx_groups].concat(),
             Self::HybridRequired => vec![X25519_MLKEM768],
-            Self::Classical => DEFAULT_KX_GROUPS.to_vec(),
+            Self::Classical => provider().kx_groups.clone(),
         }
     }
 
