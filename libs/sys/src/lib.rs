@@ -2,15 +2,15 @@
 //! durable files, reserved ports, logs, shutdown and readiness.
 //!
 //! The one crate of the workspace with `unsafe` code, in [`alloc`], [`connect`],
-//! [`descriptor_table`], [`ethernet`], `isolation`, [`page_cache`], [`scheduling`], [`tcp`] and
-//! [`udp`] alone. Every other crate takes the time, its tasks and its files from here, so that a
-//! wrong clock can be tested and every task has a name.
+//! [`descriptor_table`], [`ethernet`], [`huge_page`], `isolation`, [`page_cache`], [`scheduling`],
+//! [`tcp`] and [`udp`] alone. Every other crate takes the time, its tasks and its files from here,
+//! so that a wrong clock can be tested and every task has a name.
 //!
 //! # Where to change what
 //!
 //! * Files that survive a power cut: `file.rs`
 //! * Syncs, and what follows a failed one: `durable.rs`
-//! * Large files that are written once: `append_file.rs`, `page_cache.rs`
+//! * Large files that are written once: `append_file.rs`, `huge_page.rs`, `page_cache.rs`
 //! * Free space, and the reserve for a full disk: `disk/`
 //! * Calls on a disk or share that may hang: `store_thread.rs`, `descriptor_table.rs`,
 //!   `process_table.rs`
@@ -31,6 +31,7 @@ pub mod durable;
 pub mod ethernet;
 pub mod file;
 pub mod harden;
+pub mod huge_page;
 mod isolation;
 pub mod log;
 pub mod memory;

@@ -2,6 +2,7 @@
 //! aligned for direct I/O. They hold only what is sealed.
 
 use sys::append_file::{DIRECT_BYTES_MIN, PADDING_BYTES_MAX, padding};
+use sys::huge_page::{self, HUGE_PAGE_BYTES};
 
 use super::limits::{BLOCK_BYTES, PIECE_BYTES_MAX};
 
@@ -20,10 +21,12 @@ impl BlockPool {
         }
 
         self.is_used = true;
-        let new = || Vec::with_capacity(CAPACITY_BYTES);
-        let mut memory = self.spare.pop().unwrap_or_else(new);
-        memory.clear();
-        memory.resize(padding(memory.as_ptr(), position), 0);
+        let mut memory = self.spare.pop().unwrap_or_else(new_memory);
+
+        // What precedes the huge page is not used, and mostly takes no RAM.
+        let skipped = huge_page::offset_in(memory.as_ptr());
+        let start = skipped + padding(memory.as_ptr().wrapping_add(skipped), position);
+        memory.resize(start, 0);
         memory
     }
 
@@ -43,6 +46,13 @@ impl BlockPool {
     }
 }
 
+fn new_memory() -> Vec<u8> {
+    let mut memory = vec![0; CAPACITY_BYTES];
+    huge_page::request(&mut memory);
+    memory
+}
+
 /// A block ends with the piece that has filled it. If it grows all the same, it loses its
 /// alignment, and is written through the page cache.
-const CAPACITY_BYTES: usize = PADDING_BYTES_MAX + BLOCK_BYTES + 2 * PIECE_BYTES_MAX;
+const CAPACITY_BYTES: usize =
+    HUGE_PAGE_BYTES + PADDING_BYTES_MAX + BLOCK_BYTES + 2 * PIECE_BYTES_MAX;
