@@ -88,8 +88,9 @@ pub use list::Objects;
 #[cfg(feature = "writer")]
 pub(crate) use location::SPOOL;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
-#[doc(hidden)]
+#[cfg(feature = "writer")]
 pub(crate) use newest_segments::header_of;
+#[doc(hidden)]
 pub use newest_segments::lacking_segments;
 pub use object::{Direction, Filter, ObjectInfo};
 pub use opener::{ObjectOpener, PREFETCH_OBJECTS};
