@@ -14,7 +14,7 @@ use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 )]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
-        // The library prefers P-384, which takes several times as long as X25519.
+        // A client sends a share for the first. P-384 takes several times as long as X25519.
         kx_groups: vec![X25519, SECP256R1, SECP384R1],
         ..rustls::crypto::ring::default_provider()
     })

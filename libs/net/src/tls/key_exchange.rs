@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 
 use rustls::crypto::SupportedKxGroup;
+use rustls::crypto::ring::kx_group::X25519;
 use rustls::{AlertDescription, CommonState, NamedGroup, PeerIncompatible};
 
 use super::hybrid::X25519_MLKEM768;
@@ -21,7 +22,7 @@ pub enum KeyExchange {
     HybridPreferred,
     /// X25519MLKEM768 alone.
     HybridRequired,
-    /// As released programs, for measurements.
+    /// X25519 alone, which the first releases chose among themselves; for measurements.
     Classical,
 }
 
@@ -42,7 +43,7 @@ impl KeyExchange {
         match self {
             Self::HybridPreferred => [&[X25519_MLKEM768][..], &provider().kx_groups].concat(),
             Self::HybridRequired => vec![X25519_MLKEM768],
-            Self::Classical => provider().kx_groups.clone(),
+            Self::Classical => vec![X25519],
         }
     }
 
