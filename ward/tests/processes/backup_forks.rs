@@ -306,19 +306,29 @@ fn the_check_passes_while_a_change_waits_for_the_next_increment() {
     start(&mut site.real, 1);
 
     let check = ["cluster", "status", "--check", "--only", "backups"];
-    wait_for("the first round", || {
-        site.real.ward(&check).status.success().then_some(())
-    });
-
-    // An increment may come between the change and the check.
     let mut number = 0;
-    wait_for("a check with an unsaved change", || {
+    let mut make_change = || {
         number += 1;
         let id = format!("app-{number}");
         site.real.enroll_app(&id, 1, Path::new(WARD));
+    };
+    let has_unsaved_change = |status: &Value| status["backups"]["unsaved_changes"] != 0;
 
-        let status = site.real.json(&check);
-        (status["backups"]["unsaved_changes"] != 0).then_some(())
+    // Before its first round, a leader has no evidence that an increment will follow. Without an
+    // unsaved change the check passes then too, so it would not show that this round has ended.
+    wait_for("the first round", || {
+        make_change();
+        let output = site
+            .real
+            .ward(&[&["--output", "json"], &check[..]].concat());
+        let status = serde_json::from_slice(&output.stdout).ok()?;
+        (output.status.success() && has_unsaved_change(&status)).then_some(())
+    });
+
+    // From now on each check must pass. An increment may come between the change and the check.
+    wait_for("a check with an unsaved change", || {
+        make_change();
+        has_unsaved_change(&site.real.json(&check)).then_some(())
     });
 }
 

@@ -262,7 +262,11 @@ impl Drop for Stack {
 /// The standard output of a verb that must have worked.
 pub(crate) fn succeeded(arguments: &[&str], output: Output) -> Vec<u8> {
     let talk = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {talk}");
+    assert!(
+        output.status.success(),
+        "{arguments:?}: {talk}{}",
+        String::from_utf8_lossy(&output.stdout)
+    );
     output.stdout
 }
 
