@@ -26,6 +26,7 @@ struct State {
     fail: Option<String>,
     /// The same for syncs that wait.
     hang: Option<String>,
+    has_hung: bool,
     written_again: Vec<(PathBuf, Range<u64>)>,
 }
 
@@ -60,6 +61,12 @@ impl Syncs {
     /// As [`fail`](Self::fail), but those syncs wait until [`mend`](Self::mend), and succeed then.
     pub fn hang(&self, name_part: &str) {
         self.0.state().hang = Some(name_part.to_owned());
+    }
+
+    /// Whether any sync has begun to wait.
+    #[must_use]
+    pub fn has_hung(&self) -> bool {
+        self.0.state().has_hung
     }
 
     pub fn mend(&self) {
@@ -114,7 +121,11 @@ fn syncing_at(path: &Path) -> io::Result<()> {
         let name = name.to_string_lossy();
         let is_named = |part: Option<&str>| part.is_some_and(|part| name.contains(part));
 
-        let hangs = |state: &mut State| is_named(state.hang.as_deref());
+        let hangs = |state: &mut State| {
+            let must_wait = is_named(state.hang.as_deref());
+            state.has_hung |= must_wait;
+            must_wait
+        };
         let state = watched.mended.wait_while(watched.state(), hangs);
         is_named(
             state

@@ -249,6 +249,12 @@ impl Backpressure {
         Duration::from_millis(now_ms().saturating_sub(since))
     }
 
+    /// The time from which a hang is counted.
+    #[cfg(test)]
+    pub(super) fn last_progress(&self) -> Duration {
+        Duration::from_millis(self.last_progress_ms.load(Ordering::Relaxed))
+    }
+
     pub(crate) fn is_full(&self, device: &str) -> bool {
         let full = self.full.load();
         full.all || full.devices.contains(device)

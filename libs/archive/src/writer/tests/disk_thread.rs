@@ -121,6 +121,27 @@ fn a_sync_that_hangs_is_reported_before_it_times_out() {
     check_hanging_syncs(Duration::from_hours(1), wait_until_late);
 }
 
+// Mutation: the archive's thread counts its own turns as progress while the disk has a write.
+#[test]
+fn a_hang_counts_from_its_start_although_the_archives_thread_goes_on() {
+    let mut rig = used(FORMAT_2);
+    rig.settings.answer_timeout = Duration::from_hours(1);
+    rig.restart();
+    let mut taps = rig.open_of("mon-2", Protocol::Hl7).taps;
+    taps.to_service.record(&message(1));
+    rig.flush();
+
+    let syncs = Syncs::of(&rig.path());
+    syncs.hang(".seg");
+    taps.to_service.record(&message(2));
+    until("a sync hangs", || syncs.has_hung().then_some(()));
+    let segments = rig.running().segments();
+    let at_start = segments.backpressure().last_progress();
+
+    wait_until_late(&rig);
+    assert_eq!(segments.backpressure().last_progress(), at_start);
+}
+
 #[test]
 fn the_spool_takes_all_commits_behind_a_sync_that_hangs() {
     check_hanging_syncs(Duration::from_secs(2), |rig| {
