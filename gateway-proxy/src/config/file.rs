@@ -475,7 +475,8 @@ pub struct Archive {
     pub segment_mib: Option<u64>,
     /// The age at which it is closed, 1 to 10080; default 60.
     pub segment_minutes: Option<u64>,
-    /// Writes large transfers past the page cache, where the file system can; default true.
+    /// Writes large transfers past the page cache and from huge pages, where the system can;
+    /// default true.
     pub direct_io: Option<bool>,
     /// Size limit of the whole archive. Set it below the size of the disk.
     pub capacity_gib: Option<u64>,

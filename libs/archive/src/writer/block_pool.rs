@@ -6,14 +6,23 @@ use sys::huge_page::{self, HUGE_PAGE_BYTES};
 
 use super::limits::{BLOCK_BYTES, PIECE_BYTES_MAX};
 
-#[derive(Default)]
 pub(super) struct BlockPool {
     spare: Vec<Vec<u8>>,
+    /// Without it, blocks need neither alignment nor huge pages.
+    direct_io: bool,
     /// Whether a block was taken since the last sweep.
     is_used: bool,
 }
 
 impl BlockPool {
+    pub(super) fn new(direct_io: bool) -> Self {
+        Self {
+            spare: Vec::new(),
+            direct_io,
+            is_used: false,
+        }
+    }
+
     /// Memory for the block at this position of a file, after a commit of `recent_bytes` so far.
     pub(super) fn take(&mut self, position: u64, recent_bytes: usize) -> Vec<u8> {
         if recent_bytes < DIRECT_BYTES_MIN {
@@ -21,7 +30,11 @@ impl BlockPool {
         }
 
         self.is_used = true;
-        let mut memory = self.spare.pop().unwrap_or_else(new_memory);
+        let spare = self.spare.pop();
+        if !self.direct_io {
+            return spare.unwrap_or_else(|| Vec::with_capacity(BLOCK_BYTES_MAX));
+        }
+        let mut memory = spare.unwrap_or_else(with_huge_page);
 
         // What precedes the huge page is not used, and mostly takes no RAM.
         let skipped = huge_page::offset_in(memory.as_ptr());
@@ -30,8 +43,15 @@ impl BlockPool {
         memory
     }
 
-    pub(super) fn give_back(&mut self, memory: Vec<u8>) {
-        if memory.capacity() == CAPACITY_BYTES {
+    pub(super) fn give_back(&mut self, mut memory: Vec<u8>) {
+        let capacity = if self.direct_io {
+            ALIGNED_BYTES
+        } else {
+            BLOCK_BYTES_MAX
+        };
+
+        if memory.capacity() == capacity {
+            memory.clear();
             self.spare.push(memory);
         }
     }
@@ -46,13 +66,48 @@ impl BlockPool {
     }
 }
 
-fn new_memory() -> Vec<u8> {
-    let mut memory = vec![0; CAPACITY_BYTES];
+fn with_huge_page() -> Vec<u8> {
+    let mut memory = vec![0; ALIGNED_BYTES];
     huge_page::request(&mut memory);
     memory
 }
 
 /// A block ends with the piece that has filled it. If it grows all the same, it loses its
 /// alignment, and is written through the page cache.
-const CAPACITY_BYTES: usize =
-    HUGE_PAGE_BYTES + PADDING_BYTES_MAX + BLOCK_BYTES + 2 * PIECE_BYTES_MAX;
+const BLOCK_BYTES_MAX: usize = BLOCK_BYTES + 2 * PIECE_BYTES_MAX;
+
+/// Such a block fits behind the boundary of a huge page, wherever the memory begins.
+const ALIGNED_BYTES: usize = HUGE_PAGE_BYTES + PADDING_BYTES_MAX + BLOCK_BYTES_MAX;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const POSITION: u64 = 1_000;
+
+    /// Takes a block twice, and returns the memory of the second, which must be that of the first.
+    fn reused_memory(direct_io: bool) -> Vec<u8> {
+        let mut pool = BlockPool::new(direct_io);
+        let mut first = pool.take(POSITION, BLOCK_BYTES);
+        let address = first.as_ptr();
+        first.resize(first.len() + BLOCK_BYTES_MAX, 1);
+        pool.give_back(first);
+        assert_eq!(pool.spare.len(), 1);
+
+        let second = pool.take(POSITION, BLOCK_BYTES);
+        assert_eq!(second.as_ptr(), address);
+        second
+    }
+
+    #[test]
+    fn a_block_for_direct_io_begins_in_a_huge_page_as_in_its_page_of_the_file() {
+        let start = reused_memory(true).as_ptr_range().end;
+        assert_eq!(start.addr() % HUGE_PAGE_BYTES, POSITION as usize);
+    }
+
+    #[test]
+    fn without_direct_io_a_block_has_no_memory_for_a_huge_page() {
+        let memory = reused_memory(false);
+        assert_eq!((memory.len(), memory.capacity()), (0, BLOCK_BYTES_MAX));
+    }
+}

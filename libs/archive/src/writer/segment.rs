@@ -84,6 +84,7 @@ impl SegmentWriter {
         // The jobs learn of a new series before it has a side-car.
         folder.open.release_before([next_sequence]);
         Self {
+            entries: UnsyncedEntries::new(format, folder.direct_io),
             folder,
             format,
             segment_age,
@@ -91,7 +92,6 @@ impl SegmentWriter {
             next_sequence,
             runs: Runs::default(),
             last_summary: None,
-            entries: UnsyncedEntries::new(format),
             marked: false,
             truncation: None,
             ending: false,
@@ -148,6 +148,7 @@ impl SegmentWriter {
     pub(super) fn continue_in(&mut self, folder: OutputFolder, next_sequence: u64) {
         self.truncation = None;
         self.last_summary = None;
+        self.entries.set_direct_io(folder.direct_io);
         self.folder = folder;
         self.next_sequence = next_sequence;
         self.release_closed();
@@ -174,7 +175,7 @@ impl SegmentWriter {
         self.forget_segment();
         self.release_closed();
         if self.entries.buffer.format() != self.format {
-            self.entries = UnsyncedEntries::new(self.format);
+            self.entries = UnsyncedEntries::new(self.format, self.folder.direct_io);
         }
     }
 

@@ -47,15 +47,20 @@ pub(super) struct Unwritten {
 }
 
 impl UnsyncedEntries {
-    pub(super) fn new(format: SegmentFormat) -> Self {
+    pub(super) fn new(format: SegmentFormat, direct_io: bool) -> Self {
         Self {
             buffer: EntryBuffer::new(format),
             next: Commit::default(),
             next_key_ids: HashSet::new(),
             started_blocks: 0,
             syncing: VecDeque::new(),
-            pool: BlockPool::default(),
+            pool: BlockPool::new(direct_io),
         }
+    }
+
+    /// Sets how further blocks will be written.
+    pub(super) fn set_direct_io(&mut self, direct_io: bool) {
+        self.pool = BlockPool::new(direct_io);
     }
 
     /// Whether there is neither a commit to make nor one to wait for.
