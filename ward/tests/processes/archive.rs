@@ -102,6 +102,36 @@ fn both_directions_of_two_routes_are_archived() {
     holds_no_canary(&stack);
 }
 
+#[test]
+#[ignore = "ci: real processes"]
+fn getting_a_part_of_a_message_warns() {
+    let echo = Server::echo();
+    let monitor = free_address();
+    let route = format!("mon-1:hl7@{monitor}={}", echo.address);
+    let stack = Stack::up(&["--nodes", "1", "--route", &route]);
+
+    let whole = message(1);
+    let part = &whole[..whole.len() / 2];
+    let sent = [&whole, part].concat();
+    echo_whole(monitor, &sent);
+    let mut objects = wait_for("both objects", || {
+        let objects = listed(&stack);
+        (size_of(&objects, "mon-1", "to-service") == sent.len() as u64).then_some(objects)
+    });
+    objects.retain(|it| it["direction"] == "to-service");
+
+    let answers = objects.iter().map(|object| {
+        let get = ["archive", "get", object["object_id"].as_str().unwrap()];
+        let output = stack.ward(&get);
+        let warns = String::from_utf8_lossy(&output.stderr).contains("no whole message");
+        (succeeded(&get, output), warns)
+    });
+    assert_eq!(
+        Vec::from_iter(answers),
+        [(whole.clone(), false), (part.to_vec(), true)]
+    );
+}
+
 /// Sends `bytes` and EOF; both must come back.
 pub(crate) fn echo_whole(address: SocketAddr, bytes: &[u8]) {
     let mut device = TcpStream::connect(address).unwrap();

@@ -55,7 +55,8 @@ pub(crate) enum ArchiveVerb {
     Show(GetArguments),
     /// Write one object's bytes to standard output.
     ///
-    /// Each part is written only after it is authenticated.
+    /// Bytes are written only after they are authenticated. An object that is no whole message gets
+    /// a warning.
     Get(GetArguments),
     /// Check that everything in the archive is intact and can be decrypted.
     ///
