@@ -238,7 +238,10 @@ impl Cause {
 
 fn archive_explanation(lack: Lack) -> &'static str {
     match lack {
-        Lack::Disk => "the archive's disk is not writable; check the disk, and the log",
+        Lack::Disk => {
+            "the archive's disk is not writable, is too slow, or is still being recovered after a \
+             crash; if this lasts, check the disk and the log"
+        }
         Lack::Space => "the archive's capacity is used up; raise it, or free space",
         Lack::DataKey => {
             "the KMS issues no data key for them; check the network to its nodes, and do not \

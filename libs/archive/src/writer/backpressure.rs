@@ -220,7 +220,7 @@ impl Backpressure {
             let is_late = self.is_late();
             metrics::stalled(is_late);
             if is_late && !was_late {
-                tracing::error!("archive disk not writable: `fail_mode` applies");
+                tracing::error!("archive disk not writable, or too slow: `fail_mode` applies");
             }
             was_late = is_late;
             let now = sys::clock::boottime();
