@@ -56,11 +56,14 @@ impl BlockPool {
         }
     }
 
-    /// Frees the blocks if none was taken since the last call. Returns whether it has.
+    /// Frees one block if none was taken since the last call. Returns whether none was.
+    ///
+    /// The allocator wipes what is freed. For all blocks at once that takes a processor long enough
+    /// to delay messages.
     pub(super) fn sweep(&mut self) -> bool {
         let is_idle = !std::mem::take(&mut self.is_used);
         if is_idle {
-            self.spare = Vec::new();
+            self.spare.pop();
         }
         is_idle
     }
@@ -103,6 +106,20 @@ mod tests {
     fn a_block_for_direct_io_begins_in_a_huge_page_as_in_its_page_of_the_file() {
         let start = reused_memory(true).as_ptr_range().end;
         assert_eq!(start.addr() % HUGE_PAGE_BYTES, POSITION as usize);
+    }
+
+    #[test]
+    fn unused_blocks_are_freed_one_at_a_time() {
+        let mut pool = BlockPool::new(false);
+        let blocks = [(); 3].map(|()| pool.take(POSITION, BLOCK_BYTES));
+        for block in blocks {
+            pool.give_back(block);
+        }
+
+        for left in [3, 2, 1, 0] {
+            pool.sweep();
+            assert_eq!(pool.spare.len(), left);
+        }
     }
 
     #[test]
