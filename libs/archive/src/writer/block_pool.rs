@@ -32,18 +32,21 @@ impl BlockPool {
         self.is_used = true;
         let spare = self.spare.pop();
         if !self.direct_io {
-            return spare.unwrap_or_else(|| Vec::with_capacity(BLOCK_BYTES_MAX));
+            let mut memory = spare.unwrap_or_else(|| Vec::with_capacity(BLOCK_BYTES_MAX));
+            memory.clear();
+            return memory;
         }
         let mut memory = spare.unwrap_or_else(with_huge_page);
 
-        // What precedes the huge page is not used, and mostly takes no RAM.
+        // What precedes the huge page takes no RAM while nothing writes to it. The memory is
+        // therefore cut to this length, and not cleared and filled again.
         let skipped = huge_page::offset_in(memory.as_ptr());
         let start = skipped + padding(memory.as_ptr().wrapping_add(skipped), position);
         memory.resize(start, 0);
         memory
     }
 
-    pub(super) fn give_back(&mut self, mut memory: Vec<u8>) {
+    pub(super) fn give_back(&mut self, memory: Vec<u8>) {
         let capacity = if self.direct_io {
             ALIGNED_BYTES
         } else {
@@ -51,7 +54,6 @@ impl BlockPool {
         };
 
         if memory.capacity() == capacity {
-            memory.clear();
             self.spare.push(memory);
         }
     }
@@ -106,6 +108,17 @@ mod tests {
     fn a_block_for_direct_io_begins_in_a_huge_page_as_in_its_page_of_the_file() {
         let start = reused_memory(true).as_ptr_range().end;
         assert_eq!(start.addr() % HUGE_PAGE_BYTES, POSITION as usize);
+    }
+
+    #[test]
+    fn the_memory_before_a_block_is_not_written_again() {
+        let mut pool = BlockPool::new(true);
+        let mut first = pool.take(POSITION, BLOCK_BYTES);
+        first.fill(7);
+        pool.give_back(first);
+
+        let second = pool.take(POSITION, BLOCK_BYTES);
+        assert!(!second.is_empty() && second.iter().all(|&byte| byte == 7));
     }
 
     #[test]
