@@ -69,8 +69,8 @@ impl Site {
         authority.write_identity(&dir.path().join("core/identity"), "gateway", "core");
         authority.write_identity(&dir.path().join("edge/identity"), "gateway", "edge");
         authority.write_identity(&dir.path().join("edge/devices/mon-1"), "device", "mon-1");
-        let server = TcpListener::bind("127.0.0.1:0").unwrap();
-        let [route, edge_ops, core_ops, tunnel] = free_ports();
+        let [server, route, edge_ops, core_ops, tunnel] = free_ports();
+        let server = TcpListener::bind(server).unwrap();
         let site = Self {
             dir,
             server,
@@ -210,8 +210,8 @@ pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_gateway-proxy");
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 
 /// Ports that no other test gets: a process cannot find out which one the system has given to it.
-fn free_ports() -> [SocketAddr; 4] {
-    [(); 4].map(|()| ReservedPort::take_for_good().unwrap())
+fn free_ports() -> [SocketAddr; 5] {
+    [(); 5].map(|()| ReservedPort::take_for_good().unwrap())
 }
 
 pub(crate) fn start(config: &Path, arguments: &[&str]) -> Gateway {

@@ -164,6 +164,8 @@ pub(crate) fn check(listeners: &[RouteListener]) -> Result<(), Failure> {
 mod tests {
     use std::net::{TcpListener, UdpSocket};
 
+    use sys::port::ReservedPort;
+
     use super::*;
 
     fn listener(listen: &str) -> Result<RouteListener, Failure> {
@@ -173,8 +175,8 @@ mod tests {
 
     #[test]
     fn a_taken_port_is_refused_with_the_route() {
-        let holder = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = holder.local_addr().unwrap().to_string();
+        let address = ReservedPort::take_for_good().unwrap().to_string();
+        let holder = TcpListener::bind(&address).unwrap();
         let failure = check(&[listener(&address).unwrap()]).unwrap_err();
         assert_eq!(failure.reason(), &Reason::PORT_IN_USE);
         let route = format!("m:tcp@{address}=192.0.2.1:1");
@@ -191,9 +193,7 @@ mod tests {
 
     #[test]
     fn overlapping_routes_are_refused_by_name() {
-        let free = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = free.local_addr().unwrap().port();
-        drop(free);
+        let port = ReservedPort::take_for_good().unwrap().port();
         let both = |one: &str, two: &str| {
             let at = |ip: &str| listener(&format!("{ip}:{port}")).unwrap();
             check(&[at(one), at(two)])

@@ -1,7 +1,7 @@
 //! A device's traffic through the gateway pair, and what is archived of it.
 
 use std::io::{Read, Write};
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
@@ -400,11 +400,10 @@ fn a_restore_names_the_rotation_and_its_objects_as_lost(stack: &Stack) {
 #[test]
 #[ignore = "ci: real processes"]
 fn a_route_may_be_of_ipv6() {
-    let Ok(probe) = TcpListener::bind("[::1]:0") else {
+    if TcpListener::bind("[::1]:0").is_err() {
         return skip("a route of IPv6 (this machine has none)");
-    };
-    let pump = probe.local_addr().unwrap();
-    drop(probe);
+    }
+    let pump = SocketAddr::from((Ipv6Addr::LOCALHOST, free_address().port()));
     let echo = Server::echo_at("[::1]:0");
     let route = format!("pump-1:tcp@{pump}={}", echo.address);
     let _stack = Stack::up(&["--nodes", "1", "--route", &route]);

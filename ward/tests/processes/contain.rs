@@ -22,7 +22,7 @@ pub(crate) struct Site {
 
 impl Site {
     pub(crate) fn up() -> Self {
-        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = TcpListener::bind(free_address()).unwrap();
         server.set_nonblocking(true).unwrap();
         let device = free_address();
         let other = free_address();

@@ -6,7 +6,7 @@ use rustix::process::{Signal, kill_process};
 
 use crate::collector::page;
 use crate::console::api::Console;
-use crate::harness::{Stack, wait_for};
+use crate::harness::{Stack, free_address, wait_for};
 use crate::nodes::Nodes;
 use crate::routes::{run, with_lab};
 
@@ -135,8 +135,8 @@ fn a_process_that_cannot_do_its_job_is_named() {
     );
     let signal = |name, signal| kill_process(stack.pid(name).unwrap(), signal).unwrap();
 
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let listen = taken.local_addr().unwrap();
+    let listen = free_address();
+    let taken = TcpListener::bind(listen).unwrap();
     run(
         &stack,
         &format!("route add mon-1 --service lab --listen {listen} --from 127.0.0.1"),

@@ -115,7 +115,7 @@ async fn the_list_of_nodes_is_refreshed_after_a_node_was_not_reached() {
     set_status(&cluster);
     let temporary = tempfile::tempdir().unwrap();
     let dir = folder(&cluster, temporary.path());
-    let dead = dead_address().await;
+    let dead = dead_address();
     dir.store_endpoints(&[endpoint(1, &dead), cluster.node(2).endpoint()])
         .unwrap();
     let client = Client::open(temporary.path()).unwrap();
@@ -132,7 +132,7 @@ async fn a_list_that_another_process_writes_is_read_while_a_call_waits() {
     let cluster = Cluster::start().await;
     let temporary = tempfile::tempdir().unwrap();
     let dir = folder(&cluster, temporary.path());
-    dir.store_endpoints(&[endpoint(1, &dead_address().await)])
+    dir.store_endpoints(&[endpoint(1, &dead_address())])
         .unwrap();
     let client = Client::open(temporary.path()).unwrap();
     let (answer, ()) = tokio::join!(client.describe_key("billing"), async {

@@ -15,6 +15,7 @@ mod watching;
 
 use net::identity::{Endpoint, NodeId, Role};
 use net::testing::Authority;
+use sys::port::ReservedPort;
 use testkit::wait::until_true as until;
 
 use self::node::{Behaviour, Node};
@@ -67,10 +68,9 @@ impl Cluster {
     }
 }
 
-/// An address where nobody listens.
-async fn dead_address() -> String {
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    listener.local_addr().unwrap().to_string()
+/// An address where nobody listens. It is reserved, so that no other test's node gets it.
+fn dead_address() -> String {
+    ReservedPort::take_for_good().unwrap().to_string()
 }
 
 fn endpoint(id: u64, address: &str) -> Endpoint {

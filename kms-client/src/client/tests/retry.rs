@@ -105,7 +105,7 @@ async fn a_timeout_at_the_deadline_does_not_hide_an_earlier_refusal() {
 #[tokio::test]
 async fn a_passing_refusal_is_answered_by_its_own_name_when_time_is_up() {
     let cluster = Cluster::start().await;
-    let dead = endpoint(4, &dead_address().await);
+    let dead = endpoint(4, &dead_address());
     for reason in [Reason::NoQuorum, Reason::Sealed, Reason::AuditUnavailable] {
         cluster.others(0, &Behaviour::Refuse(reason));
         let endpoints = [cluster.endpoints(), vec![dead.clone()]].concat();
@@ -127,7 +127,7 @@ async fn a_passing_refusal_is_answered_by_its_own_name_when_time_is_up() {
 #[tokio::test]
 async fn an_unreachable_node_is_unavailable_and_its_address_is_named() {
     let cluster = Cluster::start().await;
-    let dead = dead_address().await;
+    let dead = dead_address();
     let client = cluster.builder().endpoints(vec![endpoint(1, &dead)]);
     let client = client.deadline(Duration::from_millis(200)).open().unwrap();
     let refused = client.describe_key("billing").await.unwrap_err();

@@ -66,7 +66,7 @@ async fn nodes_that_point_at_each_other_end_at_the_deadline() {
 #[tokio::test]
 async fn a_leader_that_does_not_answer_is_no_leader() {
     let cluster = Cluster::start().await;
-    let dead = dead_address().await;
+    let dead = dead_address();
     for number in 1..=3 {
         cluster
             .node(number)
@@ -103,10 +103,7 @@ async fn a_leader_that_is_given_no_time_to_answer_may_still_be_one() {
 #[tokio::test]
 async fn a_node_that_is_down_is_passed_over() {
     let cluster = Cluster::start().await;
-    let endpoints = vec![
-        endpoint(1, &dead_address().await),
-        cluster.node(2).endpoint(),
-    ];
+    let endpoints = vec![endpoint(1, &dead_address()), cluster.node(2).endpoint()];
     let client = cluster.builder().endpoints(endpoints).open().unwrap();
     client.describe_key("billing").await.unwrap();
     client.describe_key("billing").await.unwrap();

@@ -14,6 +14,7 @@ use kms_server_state::commands::testing::{create_key, genesis};
 use kms_server_state::commands::{Command, ConsumeJoinToken, CreateJoinToken, Genesis, NodeJoin};
 use kms_server_state::{Addresses, FORMAT_VERSION, NodeId, Outcome, Proposal, Role};
 use openraft::async_runtime::WatchReceiver;
+use sys::port::ReservedPort;
 use tempfile::TempDir;
 pub(super) use testkit::wait::until_true as until;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
@@ -246,8 +247,9 @@ impl Cluster {
     }
 
     async fn bind(&mut self, number: u64) -> (String, TcpListener) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap().to_string();
+        // Reserved, so that the peers of a stopped node do not reach another test's node.
+        let address = ReservedPort::take_for_good().unwrap().to_string();
+        let listener = TcpListener::bind(&address).await.unwrap();
         self.addresses.insert(number, address.clone());
         (address, listener)
     }
