@@ -45,11 +45,11 @@ pub use formats::parse;
 pub use indicator::{Indicator, IndicatorFile, IndicatorState, Indicators, Listing, Observable};
 pub use limits::FILE_BYTES_MAX;
 pub use model::{
-    Advisory, Assessment, Content, Document, Epss, Kev, ParseError, Product, Remediation,
-    RemediationKind, Rows, Verdict, Vulnerability,
+    Advisory, Assessment, Content, Document, Epss, Exploited, Kev, ListedProduct, ParseError,
+    Product, Remediation, RemediationKind, Rows, Verdict, Vulnerability,
 };
-pub use name::Makers;
+pub use name::{Makers, may_be_same_maker};
 pub use remedy::Remedy;
-pub use support::{Release, SupportDates, SupportEnd, Systems};
+pub use support::{ExploitedFamily, Release, SupportDates, SupportEnd, Systems};
 pub use version::compare_versions;
 pub use working_set::WorkingSet;

@@ -46,6 +46,7 @@ impl Document {
             *content = Content {
                 record: content.record.take(),
                 checksum: content.checksum,
+                products_checksum: content.products_checksum,
                 ..Content::default()
             };
         }
@@ -154,6 +155,13 @@ impl Advisory {
         self.content.checksum
     }
 
+    /// Of a CVE record: of its products and its description alone. Scores, references and dates are
+    /// added to records for years.
+    #[must_use]
+    pub fn products_checksum(&self) -> Option<u32> {
+        self.content.products_checksum
+    }
+
     pub fn entries(&self) -> impl Iterator<Item = EntrySummary> {
         self.content.entries.iter().map(Entry::summary)
     }
@@ -174,6 +182,7 @@ pub struct Content {
     pub(crate) revision: Vec<u64>,
     /// Of the file; tells copies from different files with one id and revision.
     pub(crate) checksum: u32,
+    pub(crate) products_checksum: Option<u32>,
     /// The compressed JSON, if it is a CVE record.
     pub(crate) record: Option<Arc<[u8]>>,
 }
@@ -219,9 +228,21 @@ pub struct Kev {
     pub updated_ms: u64,
     /// CVE numbers.
     pub ids: HashSet<String>,
+    pub(crate) entries: Vec<Exploited>,
     /// Whether it came as CSV, which does not show that it is complete.
     pub is_csv: bool,
     pub rows: Rows,
+}
+
+/// An entry of the KEV catalog. It names no versions.
+#[derive(Debug, Clone)]
+pub struct Exploited {
+    /// Its CVE number.
+    pub id: String,
+    pub title: String,
+    pub(crate) vendor: String,
+    pub(crate) product: String,
+    pub(crate) is_used_by_ransomware: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -308,6 +329,14 @@ impl Verdict {
     }
 }
 
+/// A product as an advisory names it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ListedProduct {
+    /// May be empty.
+    pub vendor: String,
+    pub name: String,
+}
+
 /// What one advisory says about one product.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -324,6 +353,10 @@ pub struct Assessment {
     pub remediations: Vec<Remediation>,
     /// It is a question only because the product has an order number in place of a name.
     pub needs_name: bool,
+    /// Of a question: all products of the advisory that raise it. Empty if something else does.
+    pub products: Vec<ListedProduct>,
+    /// Those names of the model under which the advisory does not clear it.
+    pub concerned_names: Vec<String>,
     /// The version of the device, if it is affected. A fix must be later.
     pub(crate) affected_version: Option<crate::version::Version>,
 }

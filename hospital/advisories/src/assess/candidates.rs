@@ -6,7 +6,7 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
-use super::compared::{Compared, Relation, has_one_product};
+use super::compared::{Compared, Relation, has_one_product, is_of_vendor};
 use super::outcome::{Outcome, Strength, of_entry};
 use super::proof::Proof;
 use crate::device::Device;
@@ -42,6 +42,7 @@ impl<'a> Compared<'a> {
         let is_significant = fit.likeness == Likeness::Significant;
         let level = match self.relation {
             Relation::Same => fit.level,
+            _ if self.is_foreign_phrase && !self.is_model_in_prose() => return None,
             // Without the vendor, "MAC" is not enough for a "MAC 5500".
             _ if fit.has_extra && !is_significant && !fit.is_complete => return None,
             Relation::Unknown
@@ -73,6 +74,15 @@ impl<'a> Compared<'a> {
             is_excepted: self.exception == Some(Level::Exact),
             is_foreign: matches!(self.relation, Relation::Mentioned | Relation::Other),
         })
+    }
+
+    /// Descriptions have everyday words and whole logs, in which parts of any model occur.
+    fn is_model_in_prose(&self) -> bool {
+        let fit = &self.fit;
+        if self.relation == Relation::Other {
+            return fit.level == Level::Exact;
+        }
+        fit.level == Level::Exact || (fit.likeness == Likeness::Significant && fit.is_specific)
     }
 
     /// Whether the names are so alike that the other vendor may be a dealer or a former owner.
@@ -154,10 +164,11 @@ impl<'a> Candidate<'a> {
                 && proper.all(|term| device.vendor.has_all(std::slice::from_ref(term)))
         };
         let has_model = device.model.keys(|_| true) != 0;
+        let is_class_of_vendor = |entry: &Entry| {
+            entry.subject.is_class && is_of_vendor(content, entry, device) && !is_heading(entry)
+        };
         let meant = entries.iter().filter(|entry| {
-            is_only
-                || (is_brand && is_own_brand(entry))
-                || (has_model && entry.subject.is_class && !is_heading(entry))
+            is_only || (is_brand && is_own_brand(entry)) || (has_model && is_class_of_vendor(entry))
         });
         meant.map(Self::possible).collect()
     }

@@ -2,6 +2,7 @@
 
 use crate::device::Device;
 use crate::entry::Entry;
+use crate::model::Content;
 use crate::name::{Difference, Fit, Level, Name, Term, compare};
 use crate::text::{has_digit, is_among};
 
@@ -23,6 +24,8 @@ pub(super) struct Compared<'a> {
     pub(super) entry: &'a Entry,
     pub(super) fit: Fit,
     pub(super) relation: Relation,
+    /// Its entry is a phrase, and the device has a vendor that is not known to be the entry's.
+    pub(super) is_foreign_phrase: bool,
     /// How well the model fits those that the entry leaves out.
     pub(super) exception: Option<Level>,
 }
@@ -31,11 +34,12 @@ impl<'a> Compared<'a> {
     /// `None` if they do not resemble each other.
     pub(super) fn new(
         entry: &'a Entry,
-        title: &[Term],
+        content: &Content,
         device: &Device,
         relation: Relation,
     ) -> Option<Self> {
         let subject = &entry.subject;
+        let title = &content.title;
         let best = |names: &[Name]| {
             names
                 .iter()
@@ -64,22 +68,7 @@ impl<'a> Compared<'a> {
         {
             fit.level = Level::Possible;
         }
-        let is_brand = || {
-            device.vendor.is_named_in(title)
-                || subject
-                    .names
-                    .iter()
-                    .any(|name| device.vendor.is_named_in(&name.terms))
-                || subject.vendor.is_named_in(device.model.own_terms())
-                || device.model.starts_with(&subject.vendor)
-        };
-        let relation = if relation == Relation::Same || is_brand() {
-            Relation::Same
-        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
-            Relation::Unknown
-        } else {
-            relation
-        };
+        let relation = relation.given_names(content, entry, device, &fit);
         // Two large vendors use one word for unrelated products.
         let names_differ = fit.has_extra || !(fit.is_complete || has_digit(&subject.name));
         let is_coincidence = relation == Relation::Other
@@ -91,9 +80,52 @@ impl<'a> Compared<'a> {
             entry,
             fit,
             relation,
+            is_foreign_phrase: subject.is_phrase
+                && relation != Relation::Same
+                && !device.vendor.is_empty(),
             exception: exception.map(|fit| fit.level),
         })
     }
+}
+
+impl Relation {
+    /// The relation of two vendors, corrected by the names of their products.
+    fn given_names(self, content: &Content, entry: &Entry, device: &Device, fit: &Fit) -> Self {
+        let subject = &entry.subject;
+        let is_brand = || {
+            device.vendor.is_named_in(&content.title)
+                || subject
+                    .names
+                    .iter()
+                    .any(|name| device.vendor.is_named_in(&name.terms))
+                || subject.vendor.is_named_in(device.model.own_terms())
+                || device.model.starts_with(&subject.vendor)
+        };
+
+        if self == Self::Same || is_brand() {
+            // A company of several trades counts only together with a matching model.
+            let is_matching = fit.level <= Level::Shortened || fit.is_likely;
+            if !is_matching && is_of_other_trade(content, entry, device) {
+                return Self::Mentioned;
+            }
+            Self::Same
+        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
+            Self::Unknown
+        } else {
+            self
+        }
+    }
+}
+
+/// Whether nothing but the name of a company of several trades links an entry to the device.
+pub(super) fn is_of_other_trade(content: &Content, entry: &Entry, device: &Device) -> bool {
+    !content.mentions.has_health_care
+        && entry.subject.vendor.may_be_other_trade_than(&device.vendor)
+}
+
+/// Whether an entry is one of the device's vendor, in the device's trade.
+pub(super) fn is_of_vendor(content: &Content, entry: &Entry, device: &Device) -> bool {
+    !is_of_other_trade(content, entry, device) && entry.subject.vendor.is_related(&device.vendor)
 }
 
 /// Whether all entries have one name.

@@ -10,6 +10,7 @@ mod resemblance;
 mod unnamed;
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use self::candidates::{Candidate, outcomes};
@@ -20,13 +21,15 @@ use self::proof::{Answer, Proof};
 use crate::device::Device;
 use crate::entry::Entry;
 use crate::limits::REMEDIATIONS_MAX;
-use crate::model::{Advisory, Assessment, Content, Remediation, Verdict};
+use crate::model::{Advisory, Assessment, Content, ListedProduct, Remediation, Verdict};
 use crate::name::{Level, Naming};
 
 /// What one advisory shares with a device.
 #[derive(Default)]
 pub(crate) struct Hit {
     pub(crate) relation: Relation,
+    /// An entry has a related vendor that is not known for other trades.
+    pub(crate) has_vendor_of_trade: bool,
     /// The entries that share a stem, and whether their vendor is related.
     pub(crate) entries: Vec<(usize, bool)>,
 }
@@ -59,7 +62,7 @@ pub(crate) fn assess(
         } else {
             relation
         };
-        Compared::new(&content.entries[position], &content.title, device, relation)
+        Compared::new(&content.entries[position], content, device, relation)
     };
     let compared: Vec<Compared<'_>> = hit.entries.iter().filter_map(compare).collect();
 
@@ -88,17 +91,13 @@ pub(crate) fn assess(
         .iter()
         .any(|candidate| candidate.level <= Level::Shortened);
     let assessment = by_entries(advisory, &candidates, device);
-    let question = |reason| Assessment {
-        vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
-        ..Answer::Ask(reason).assessment(advisory, None)
-    };
 
     // A wrong `NotAffected` hides a risk. It is final only if the rest of the advisory raises no
     // doubt and an entry surely names this model. The other verdicts are always final.
     if let Some(found) = &assessment {
         let is_cleared = found.verdict == Verdict::NotAffected;
         if is_cleared && let Some(reason) = objection(content, &compared, &candidates, device) {
-            return Some(question(reason));
+            return Some(Assessment::question(advisory, reason));
         }
         if is_surely_named || !is_cleared {
             return assessment;
@@ -107,11 +106,35 @@ pub(crate) fn assess(
 
     // Before the device is dismissed, search the advisory for a similar name; `Err` means that one
     // was found. Even without one, the model may be an order number of a listed product.
-    match resemblance::search(content, device, relation, &compared) {
+    match resemblance::search(content, device, in_prose(content, hit, relation), &compared) {
         Ok(searched) => as_unnamed(advisory, device, relation, &compared)
             .or(assessment)
             .or_else(|| not_applicable(Proof::Unrelated(searched))),
-        Err(resemblance) => Some(question(resemblance.to_string())),
+        Err(resemblance) => Some(Assessment {
+            products: Vec::from_iter(resemblance.product(content, device)),
+            ..Assessment::question(advisory, resemblance.to_string())
+        }),
+    }
+}
+
+/// The prose of a company of several trades counts no more than that of a stranger who names it.
+fn in_prose(content: &Content, hit: &Hit, relation: Relation) -> Relation {
+    let is_same_trade = hit.has_vendor_of_trade || content.mentions.has_health_care;
+    if relation == Relation::Same && !is_same_trade {
+        Relation::Mentioned
+    } else {
+        relation
+    }
+}
+
+impl Assessment {
+    /// A question about all vulnerabilities of an advisory, which no entry has decided.
+    #[must_use]
+    pub fn question(advisory: &Arc<Advisory>, reason: String) -> Self {
+        Self {
+            vulnerabilities: (0..advisory.vulnerabilities.len()).collect(),
+            ..Answer::Ask(reason).assessment(advisory, None)
+        }
     }
 }
 
@@ -128,6 +151,15 @@ pub(crate) fn worse(first: Assessment, second: Assessment) -> Assessment {
         worst.vulnerabilities.extend(other.vulnerabilities);
         worst.vulnerabilities.sort_unstable();
         worst.vulnerabilities.dedup();
+        worst.concerned_names.extend(other.concerned_names);
+
+        if other.products.is_empty() && !other.needs_name {
+            worst.products.clear();
+        } else if !worst.products.is_empty() && other.needs_name == worst.needs_name {
+            worst.products.extend(other.products);
+            worst.products.sort();
+            worst.products.dedup();
+        }
     }
     worst
 }
@@ -249,9 +281,24 @@ fn by_entries(
             Verdict::Affected | Verdict::Ask => remediations(advisory, entries, &vulnerabilities),
         },
         vulnerabilities,
+        products: products_in_question(&outcomes, worst.verdict),
         ..answer.assessment(advisory, Some(entry))
     };
     Some(found.without_downgrades())
+}
+
+/// The products of all entries that do not clear the device, if the verdict is a question.
+fn products_in_question(
+    outcomes: &[(&Entry, Outcome<'_>)],
+    verdict: Verdict,
+) -> Vec<ListedProduct> {
+    if verdict != Verdict::Ask {
+        return Vec::new();
+    }
+
+    let open = outcomes.iter().filter(|(_, outcome)| !outcome.is_cleared());
+    let products = BTreeSet::from_iter(open.map(|(entry, _)| entry.subject.listed_product()));
+    Vec::from_iter(products)
 }
 
 /// The verdict on one vulnerability, and the position of the outcome that decided.

@@ -59,7 +59,7 @@ impl<'a> Outcome<'a> {
     pub(super) fn cleared(proof: Proof<'a>) -> Self {
         let strength = match proof {
             Proof::Stated(_) | Proof::Withdrawn => Strength::Cleared,
-            Proof::Outside { .. } | Proof::Fixed { .. } => Strength::Outside,
+            Proof::Outside { .. } | Proof::Later { .. } | Proof::Fixed { .. } => Strength::Outside,
             Proof::Unmet(..) | Proof::Excepted(_) | Proof::Unrelated(_) => Strength::Excluded,
         };
         Self {
@@ -400,7 +400,9 @@ fn after_range<'a>(
                 reason,
             )
         }
-        _ if is_above => outside(range, version),
+        _ if is_above && range.is_complete => outside(range, version),
+        _ if is_above && range.first_after().any(|end| end.is(anchor)) => outside(range, version),
+        _ if is_above => Outcome::cleared(Proof::Later { range, version }),
         _ => Outcome::new(Strength::Open, unsettled(range, version)),
     }
 }

@@ -27,6 +27,11 @@ pub(super) enum Proof<'a> {
         range: &'a Range,
         version: &'a Version,
     },
+    /// Its version follows such a range, which ends with an affected version. No fix is named.
+    Later {
+        range: &'a Range,
+        version: &'a Version,
+    },
     /// It has the fix of its release train.
     Fixed {
         fix: &'a Version,
@@ -67,6 +72,8 @@ impl Answer<'_> {
             vulnerabilities: Vec::new(),
             remediations: Vec::new(),
             needs_name: false,
+            products: Vec::new(),
+            concerned_names: Vec::new(),
             affected_version: None,
         }
     }
@@ -77,6 +84,12 @@ impl fmt::Display for Proof<'_> {
         match self {
             Self::Outside { range, version } => {
                 write!(out, "the advisory names {range}, not {version}")
+            }
+            Self::Later { range, version } => {
+                write!(
+                    out,
+                    "the advisory names {range}, not {version}; no fix is named"
+                )
             }
             Self::Fixed { fix, version } if version.is(fix) => {
                 write!(out, "{fix} is named as the fix")

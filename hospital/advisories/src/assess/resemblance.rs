@@ -5,7 +5,7 @@ use std::fmt;
 use super::compared::{Compared, Relation, has_one_product};
 use crate::device::Device;
 use crate::entry::{Mention, Source};
-use crate::model::Content;
+use crate::model::{Content, ListedProduct};
 use crate::name::{
     Difference, Fit, Form, Level, Likeness, Model, Name, Role, Term, compare, split,
 };
@@ -33,6 +33,26 @@ pub(super) enum Resemblance {
     OtherProducts(String),
     #[error("no entry names this model, but the advisory mentions {0}")]
     Mention(String),
+}
+
+impl Resemblance {
+    /// The name that resembles the model, under the vendor that is nearest to the device's.
+    pub(super) fn product(&self, content: &Content, device: &Device) -> Option<ListedProduct> {
+        let name = match self {
+            Self::Name(name)
+            | Self::SameVersion(name)
+            | Self::Software(name)
+            | Self::Mention(name) => name,
+            Self::TooManyNames | Self::SuchDevices | Self::OtherProducts(_) => return None,
+        };
+
+        let subjects = content.entries.iter().map(|entry| &entry.subject);
+        let nearest = subjects.min_by_key(|it| !it.vendor.is_related(&device.vendor));
+        Some(ListedProduct {
+            vendor: nearest.map(|it| it.vendor_text.clone()).unwrap_or_default(),
+            name: name.clone(),
+        })
+    }
 }
 
 /// The proof, or else the reason for a question.

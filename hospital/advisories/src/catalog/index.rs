@@ -108,8 +108,13 @@ impl Index {
             hits.entry(advisory).or_default().relation = Relation::Mentioned;
         }
         let related = self.vendors.iter().zip(&is_related).filter(|(_, it)| **it);
-        for advisory in related.flat_map(|((_, advisories), _)| advisories) {
-            hits.entry(*advisory).or_default().relation = Relation::Same;
+        for ((vendor, advisories), _) in related {
+            let is_of_trade = !vendor.may_be_other_trade_than(&device.vendor);
+            for advisory in advisories {
+                let hit = hits.entry(*advisory).or_default();
+                hit.relation = Relation::Same;
+                hit.has_vendor_of_trade |= is_of_trade;
+            }
         }
         let postings = device
             .model

@@ -11,7 +11,7 @@ use crate::assess::{Hit, Relation, assess, weight, worse};
 use crate::device::Device;
 use crate::indicator::Indicators;
 use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
-use crate::support::Systems;
+use crate::support::{ExploitedFamily, Release, Systems};
 
 /// The newest revision of each advisory, and the newest KEV catalog and EPSS scores.
 #[derive(Debug, Default)]
@@ -102,8 +102,12 @@ impl Catalog {
     #[must_use]
     pub fn check(&self, product: &Product, scope: Scope) -> Vec<Assessment> {
         let mut worst = BTreeMap::new();
-        for device in Device::under_each_name(product) {
-            for (at, answer) in self.answers(&device, scope) {
+        let names = [&product.model].into_iter().chain(&product.other_names);
+        for (name, device) in names.zip(Device::under_each_name(product)) {
+            for (at, mut answer) in self.answers(&device, scope) {
+                if answer.verdict != Verdict::NotAffected && !answer.needs_name {
+                    answer.concerned_names.push(name.clone());
+                }
                 let answer = match worst.remove(&at) {
                     Some(earlier) => worse(earlier, answer),
                     None => answer,
@@ -123,6 +127,13 @@ impl Catalog {
     #[must_use]
     pub fn is_known_exploited(&self, id: &str) -> bool {
         self.kevs.iter().any(|kev| kev.ids.contains(id))
+    }
+
+    /// What the KEV catalog lists for the family of an operating system, such as Windows. `None` if
+    /// it lists nothing, or there is no catalog.
+    #[must_use]
+    pub fn exploited_family(&self, release: &Release) -> Option<ExploitedFamily<'_>> {
+        ExploitedFamily::of(release, self.kevs.iter().flat_map(|kev| &kev.entries))
     }
 
     /// The probability that a CVE is exploited within 30 days.

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use super::Entry;
 use crate::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
-use crate::name::{Form, Model, Name, Vendor, expand};
+use crate::name::{Form, Model, Name, Vendor, expand, is_of_health_care};
 use crate::text::{clean, has_digit, is_among, sentences, tokens};
 
 /// Each name once, with an index.
@@ -17,6 +17,8 @@ pub(crate) struct Mentions {
     lower_case: String,
     /// The advisory has more names than these.
     pub(crate) is_cut: bool,
+    /// Its text shows that it is about medical products.
+    pub(crate) has_health_care: bool,
 }
 
 /// Words in a row that have capitals or digits.
@@ -80,6 +82,7 @@ impl Mentions {
                     && token.len() >= 5
                     && token.chars().all(char::is_lowercase)
             };
+            mentions.has_health_care |= tokens(sentence).any(is_of_health_care);
             lower_case.extend(pieces.filter(is_lower));
             for name in names_in(sentence, source) {
                 mentions.is_cut = mentions.all.len().max(seen_names.len()) >= MENTIONS_MAX;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::listing::Listing;
 use crate::condition::Condition;
 use crate::limits::NAMES_MAX;
+use crate::model::ListedProduct;
 use crate::name::{Form, Model, Name, Role, Term, Vendor, expand, split};
 use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
 use crate::version::{Typed, Versions};
@@ -20,6 +21,8 @@ pub(crate) struct Subject {
     pub(crate) field: String,
     pub(crate) name: String,
     pub(crate) vendor: Vendor,
+    /// As the advisory writes it.
+    pub(crate) vendor_text: String,
     /// What its name has in parentheses, which tells it from other variants.
     pub(crate) remarks: String,
     pub(crate) names: Vec<Name>,
@@ -27,6 +30,8 @@ pub(crate) struct Subject {
     pub(crate) exceptions: Vec<Name>,
     /// It names a class of its vendor's products, such as "network cameras", or their firmware.
     pub(crate) is_class: bool,
+    /// It is a phrase of a description, and may be no product at all.
+    pub(crate) is_phrase: bool,
     pub(crate) versions: Arc<Versions>,
     /// The version field, if it lists models.
     pub(crate) models: Option<String>,
@@ -88,12 +93,21 @@ impl Subject {
             remarks: remarks.join(" "),
             exceptions: expand(&excepted, &name, &vendor),
             is_class,
+            is_phrase: false,
+            vendor_text: listing.vendor.clone(),
             name: short.split_whitespace().collect::<Vec<_>>().join(" "),
             vendor,
             names,
             versions: Arc::new(versions),
             models: models.map(|models| models.join(", ")),
             conditions,
+        }
+    }
+
+    pub(crate) fn listed_product(&self) -> ListedProduct {
+        ListedProduct {
+            vendor: self.vendor_text.clone(),
+            name: self.name.clone(),
         }
     }
 
@@ -152,6 +166,8 @@ impl Subject {
             names: vec![package],
             exceptions: Vec::new(),
             is_class: false,
+            is_phrase: false,
+            vendor_text: String::new(),
             versions: Arc::new(versions),
             models: None,
             conditions: Vec::new(),

@@ -1,11 +1,13 @@
 //! CISA's catalog of known exploited vulnerabilities, as JSON and as CSV.
 
+use std::collections::HashMap;
+
 use serde_json::Value;
 
 use super::json::{items, raw, time_ms};
 use super::rows::{Row, Tally};
-use crate::limits::ID_CHARS_MAX;
-use crate::model::{Epss, Kev, ParseError};
+use crate::limits::{ID_CHARS_MAX, NAME_CHARS_MAX};
+use crate::model::{Epss, Exploited, Kev, ParseError};
 use crate::text::clean;
 
 /// A catalog that lacks entries is refused: it would replace a complete one.
@@ -21,7 +23,7 @@ pub(super) fn read_json(root: &Value) -> Result<Kev, ParseError> {
     let mut kev = Kev::default();
     let mut tally = Tally::default();
     for (number, entry) in (1..).zip(entries) {
-        tally.add(number, insert(&mut kev, raw(&entry["cveID"])));
+        tally.add(number, insert(&mut kev, |field| raw(&entry[field])));
     }
     kev.rows = tally.finish("entry", "KEV catalog", "a CVE number")?;
     kev.updated_ms = time_ms(raw(&root["dateReleased"]), "dateReleased")?;
@@ -31,8 +33,8 @@ pub(super) fn read_json(root: &Value) -> Result<Kev, ParseError> {
 pub(super) struct Header {
     separator: u8,
     columns: usize,
-    id: usize,
-    added: usize,
+    /// The positions of those of [`FIELDS`] that it has.
+    positions: HashMap<&'static str, usize>,
 }
 
 impl Header {
@@ -48,10 +50,12 @@ impl Header {
                     .clone()
                     .position(|cell| cell.eq_ignore_ascii_case(name))
             };
+            column("cveID").and(column("dateAdded"))?;
+
+            let positions = FIELDS.into_iter().filter_map(|it| Some((it, column(it)?)));
             Some(Self {
                 separator,
-                id: column("cveID")?,
-                added: column("dateAdded")?,
+                positions: positions.collect(),
                 columns: cells.count(),
             })
         })
@@ -88,8 +92,9 @@ pub(super) fn read_csv(text: &str, header: &Header) -> Result<Kev, ParseError> {
             tally.add(line, Row::Damaged);
             continue;
         }
-        tally.add(line, insert(&mut kev, &record[header.id]));
-        let added_ms = time_ms(record[header.added].trim(), "dateAdded");
+        let cell = |field: &str| header.positions.get(field).map_or("", |at| &record[*at]);
+        tally.add(line, insert(&mut kev, cell));
+        let added_ms = time_ms(cell("dateAdded").trim(), "dateAdded");
         kev.updated_ms = kev.updated_ms.max(added_ms.unwrap_or(0));
     }
     let expected = "a CVE number, all columns and closed quotation marks";
@@ -103,13 +108,32 @@ pub(super) fn read_csv(text: &str, header: &Header) -> Result<Kev, ParseError> {
     Ok(kev)
 }
 
-fn insert(kev: &mut Kev, id: &str) -> Row {
-    let id = clean(id, ID_CHARS_MAX).to_ascii_uppercase();
+/// `field` returns the text of one of [`FIELDS`].
+fn insert<'a>(kev: &mut Kev, field: impl Fn(&str) -> &'a str) -> Row {
+    let id = clean(field("cveID"), ID_CHARS_MAX).to_ascii_uppercase();
     if Epss::key(&id).is_none() {
-        Row::Damaged
-    } else if kev.ids.insert(id) {
-        Row::Taken
-    } else {
-        Row::Repeated
+        return Row::Damaged;
     }
+    if !kev.ids.insert(id.clone()) {
+        return Row::Repeated;
+    }
+
+    let text = |name| clean(field(name), NAME_CHARS_MAX);
+    kev.entries.push(Exploited {
+        id,
+        title: text("vulnerabilityName"),
+        vendor: text("vendorProject"),
+        product: text("product"),
+        is_used_by_ransomware: text("knownRansomwareCampaignUse") == "Known",
+    });
+    Row::Taken
 }
+
+const FIELDS: [&str; 6] = [
+    "cveID",
+    "dateAdded",
+    "vendorProject",
+    "product",
+    "vulnerabilityName",
+    "knownRansomwareCampaignUse",
+];

@@ -13,6 +13,19 @@ pub struct Makers {
     spellings: HashSet<String>,
 }
 
+/// Whether products of one may be listed under the other, as those of CareFusion are under BD.
+/// True if one of them is not stated.
+#[must_use]
+pub fn may_be_same_maker(one: &str, other: &str) -> bool {
+    if one == other {
+        return true;
+    }
+
+    let one = Vendor::parse(one);
+    let other = Vendor::parse(other);
+    one.is_empty() || other.is_empty() || one.is_related(&other)
+}
+
 impl Makers {
     pub fn new<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         let mut makers = Self::default();

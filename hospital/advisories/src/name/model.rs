@@ -117,11 +117,11 @@ impl Model {
 
     /// Whether the model field begins with the name of this company, wherever its gaps are.
     pub(crate) fn starts_with(&self, company: &Vendor) -> bool {
-        let mut keys = company
-            .keys
-            .iter()
-            .filter(|key| key.len() > SPELT_CHARS_MIN);
-        keys.any(|key| self.joined.starts_with(key) && !is_common(key))
+        let mut start = String::new();
+        self.terms[..self.implied_start].iter().any(|term| {
+            start.push_str(&term.text);
+            start.len() > SPELT_CHARS_MIN && company.keys.contains(&start) && !is_common(&start)
+        })
     }
 
     /// A bit for each of its distinctive keys that passes the test.

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
 use super::terms::Term;
-use super::vocabulary::{Role, is_common};
+use super::vocabulary::{Role, is_common, is_of_health_care};
 use crate::text::{fold, is_among, tokens};
 
 /// The name of a vendor, or of several.
@@ -15,6 +15,10 @@ pub(crate) struct Vendor {
     pub(super) keys: Vec<String>,
     /// A bit for each line of `vendors.txt` that has it.
     lines: u128,
+    /// Those of the lines on which it has no star.
+    lines_without_star: u128,
+    /// The table has it with a star.
+    has_other_trades: bool,
 }
 
 const NOISE: &str = "\
@@ -28,16 +32,9 @@ const PLACEHOLDERS: &str = "unknown na none other tbd various unbekannt";
 pub(super) const RUN_MAX: usize = 3;
 
 static NOISE_SET: LazyLock<HashSet<&str>> = LazyLock::new(|| NOISE.split(' ').collect());
-static TABLE: LazyLock<HashMap<String, u128>> = LazyLock::new(|| {
-    let mut table = HashMap::new();
-    let lines = include_str!("vendors.txt").lines();
-    for (line, bit) in lines.filter(|it| !it.starts_with('#')).zip(0..u128::BITS) {
-        for name in line.split(',') {
-            *table.entry(significant(&fold(name)).concat()).or_default() |= 1 << bit;
-        }
-    }
-    table
-});
+static TABLE: LazyLock<HashMap<String, u128>> = LazyLock::new(|| table(|_| true));
+static STARRED: LazyLock<HashMap<String, u128>> =
+    LazyLock::new(|| table(|name| name.ends_with('*')));
 
 impl Vendor {
     pub(crate) fn parse(name: &str) -> Self {
@@ -56,7 +53,12 @@ impl Vendor {
                 .find(|first| first.len() >= 3);
             vendor.keys.extend(first.cloned());
             vendor.keys.push(tokens.concat());
-            vendor.lines |= lines_among(&tokens);
+            for name in names_among(&tokens) {
+                let starred = STARRED.get(&name).copied().unwrap_or(0);
+                vendor.lines |= lines_of(&name);
+                vendor.lines_without_star |= lines_of(&name) & !starred;
+                vendor.has_other_trades |= starred != 0;
+            }
         }
         vendor.keys.retain(|key| key.len() >= 2);
         vendor.keys.dedup();
@@ -136,6 +138,22 @@ impl Vendor {
             || other.abbreviates(self)
     }
 
+    /// Whether this related vendor's products may be of another trade than those of `maker`, as
+    /// HP's are for Philips, and those of Siemens for Siemens Healthineers.
+    pub(crate) fn may_be_other_trade_than(&self, maker: &Self) -> bool {
+        if !self.has_other_trades || self.is_medical() {
+            return false;
+        }
+
+        let is_same_company = maker.keys.iter().any(|key| self.resembles(key))
+            || self.lines_without_star & maker.lines_without_star != 0;
+        maker.is_medical() || !is_same_company
+    }
+
+    fn is_medical(&self) -> bool {
+        self.tokens.iter().any(|token| is_of_health_care(token))
+    }
+
     /// As "GE Bently Nevada" and "Baker Hughes Bently Nevada" do.
     fn shares_two_tokens(&self, other: &Self) -> bool {
         let is_name = |token: &String| {
@@ -206,17 +224,28 @@ fn lines_of(key: &str) -> u128 {
     TABLE.get(key).copied().unwrap_or(0)
 }
 
-/// The lines of the names among these tokens. The longest counts: "Hitachi Energy" is not the
+/// A bit for each line of `vendors.txt`, by those of its names that pass the test.
+fn table(test: impl Fn(&str) -> bool) -> HashMap<String, u128> {
+    let mut table = HashMap::new();
+    let lines = include_str!("vendors.txt").lines();
+    for (line, bit) in lines.filter(|it| !it.starts_with('#')).zip(0..u128::BITS) {
+        for name in line.split(',').filter(|name| test(name)) {
+            *table.entry(significant(&fold(name)).concat()).or_default() |= 1 << bit;
+        }
+    }
+    table
+}
+
+/// The names of the table among these tokens. The longest counts: "Hitachi Energy" is not the
 /// "Hitachi" whose scanners went to another owner.
-fn lines_among(tokens: &[String]) -> u128 {
+fn names_among(tokens: &[String]) -> impl Iterator<Item = String> {
     let longest_at = |start: usize| {
         let runs = (1..=RUN_MAX)
             .rev()
             .filter_map(|count| tokens.get(start..start + count));
-        runs.map(|run| lines_of(&run.concat())).find(|it| *it != 0)
+        runs.map(<[String]>::concat).find(|run| lines_of(run) != 0)
     };
-    let found = (0..tokens.len()).filter_map(longest_at);
-    found.fold(0, |all, lines| all | lines)
+    (0..tokens.len()).filter_map(longest_at)
 }
 
 /// How many terms at the start are a name on one of these lines of the table.

@@ -4,6 +4,7 @@
 
 mod advice;
 mod claim;
+mod range_end;
 mod scope;
 
 use std::cmp::Ordering;
@@ -81,11 +82,32 @@ impl Assessment {
                 is_fix,
             }
         });
-        Remedy {
+        let remedy = Remedy {
             advice: advice::join(&parts.collect::<Vec<_>>()),
             fixable: fixable
                 .map(|at| advisory.vulnerabilities[*at].id.clone())
                 .collect(),
+        };
+
+        let says_nothing = |at: &usize| strongest(advisory, &evidence, *at).is_none();
+        if remedy.fixable.is_empty() && self.vulnerabilities.iter().all(says_nothing) {
+            return self.with_end_of_range(remedy, name);
+        }
+        remedy
+    }
+
+    /// Adds the fix that the product's range names, where no remediation speaks of one.
+    fn with_end_of_range(&self, remedy: Remedy, name: &str) -> Remedy {
+        let entries = &self.advisory.content.entries;
+        let ends = range_end::first_unaffected(entries, name, self.affected_version.as_ref());
+        if ends.is_empty() {
+            return remedy;
+        }
+
+        let advice = format!("{} {}", range_end::advice(&ends), remedy.advice);
+        Remedy {
+            advice: advice.trim_end().to_owned(),
+            fixable: self.vulnerability_ids().map(str::to_owned).collect(),
         }
     }
 

@@ -3,6 +3,7 @@
 //! `dates.txt` has the dates that Ward ships, with their sources.
 
 mod builds;
+mod family;
 mod numbered;
 mod release;
 mod terms;
@@ -11,6 +12,7 @@ mod windows;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use self::family::ExploitedFamily;
 pub use self::release::{Release, SupportEnd};
 use self::terms::{is_among, is_number, terms};
 use crate::name::differ_by_one_edit;

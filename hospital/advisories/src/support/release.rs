@@ -49,6 +49,11 @@ impl Release {
         let parts = self.product.split('-').chain(cycle.split('-'));
         Vec::from_iter(parts.map(spelled)).join(" ")
     }
+
+    /// Such as `Oracle Solaris`.
+    pub(super) fn product_name(&self) -> String {
+        Vec::from_iter(self.product.split('-').map(spelled)).join(" ")
+    }
 }
 
 fn spelled(part: &str) -> String {

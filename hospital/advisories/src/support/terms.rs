@@ -65,6 +65,8 @@ const SYNONYMS: &[(&str, &str)] = &[
     // That is a licence for the ordinary edition.
     ("for embedded systems", ""),
     ("service pack", "sp"),
+    // Scanners write `XP SP2 or SP3`.
+    ("or sp", "sp"),
     ("w 2 k", "windows 2 k"),
     ("2 k 3", "2003"),
     ("2 k 8", "2008"),

@@ -121,6 +121,13 @@ impl Range {
             .filter_map(|interval| Some(&interval.high.as_ref()?.version))
     }
 
+    /// The ends that are not in their intervals, such as the 2.4 of "before 2.4".
+    pub(crate) fn first_after(&self) -> impl Iterator<Item = &Version> {
+        let ends = self.intervals.iter().filter_map(|it| it.high.as_ref());
+        ends.filter(|end| end.inclusion == Inclusion::Excluded)
+            .map(|end| &end.version)
+    }
+
     fn at_listed(&self, listed: &Version, version: &Version) -> Option<Position> {
         let order = version.compare(listed)?;
         let is_coarse = version.is_series() || (version.depth() == 1 && !listed.is_series());

@@ -1,5 +1,6 @@
 //! CVE records in the CVE JSON format 5 (ADR 0103). A record is an advisory with one vulnerability.
 
+mod cpe;
 mod products;
 mod prose;
 mod record;
@@ -11,7 +12,7 @@ pub use self::record::CveRecord;
 use self::record::english;
 use super::cvss::highest_score;
 use super::json::{self, invalid, items, raw, strings, text, time_ms};
-use crate::entry::{Mentions, Reservations, link_siblings, statements};
+use crate::entry::{Entry, Mentions, Reservations, link_siblings, statements};
 use crate::limits::{
     ID_CHARS_MAX, LINE_CHARS_MAX, NAME_CHARS_MAX, REMEDIATIONS_MAX, TERMS_MAX, TEXT_CHARS_MAX,
 };
@@ -38,6 +39,7 @@ pub(crate) fn read(record: &CveRecord) -> Result<Advisory, ParseError> {
     };
     let packed = record.pack();
     content.checksum = crc32fast::hash(&packed);
+    content.products_checksum = Some(record.products_checksum());
     content.record = Some(packed);
 
     let title = title(record);
@@ -61,13 +63,15 @@ fn content(record: &CveRecord) -> Result<Content, ParseError> {
     let title = text(&record.cna()["title"], NAME_CHARS_MAX);
     let mut content = Content {
         title: split(&title).into_iter().take(TERMS_MAX).collect(),
-        entries: products::entries(record)?,
         ..Content::default()
     };
+    for (container, mut entries) in products::entries(record)? {
+        add_remediations(&mut content.remediations, &mut entries, container);
+        content.entries.append(&mut entries);
+    }
     if content.entries.is_empty() && description.is_empty() {
         return Err(invalid("the CVE record has no product and no description"));
     }
-    add_remediations(&mut content, record.cna());
     link_siblings(&mut content.entries);
 
     let mut texts = vec![description.as_str()];
@@ -83,32 +87,42 @@ fn content(record: &CveRecord) -> Result<Content, ParseError> {
     Ok(content)
 }
 
-fn add_remediations(content: &mut Content, cna: &Value) {
-    let solutions = english(&cna["solutions"]).map(|it| (RemediationKind::VendorFix, it));
-    let workarounds = english(&cna["workarounds"]).map(|it| (RemediationKind::Workaround, it));
-    for (kind, details) in solutions.chain(workarounds).take(REMEDIATIONS_MAX) {
+/// The remediations of a container are for its own entries.
+fn add_remediations(
+    all: &mut Vec<(Remediation, Vec<usize>)>,
+    entries: &mut [Entry],
+    container: &Value,
+) {
+    let solutions = english(&container["solutions"]);
+    let solutions = solutions.map(|it| (RemediationKind::VendorFix, it));
+    let workarounds = english(&container["workarounds"]);
+    let workarounds = workarounds.map(|it| (RemediationKind::Workaround, it));
+
+    // Suppliers list a solution for each of their updates, and some have hundreds.
+    let own = solutions.take(REMEDIATIONS_MAX / 2).chain(workarounds);
+    for (kind, details) in own.take(REMEDIATIONS_MAX) {
         let details = clean(details, TEXT_CHARS_MAX);
         if kind == RemediationKind::VendorFix {
-            add_fixes(content, &details);
+            add_fixes(entries, &details);
         }
 
         let mut remediation = Remediation { kind, details };
         remediation.kind = corrected_kind(&remediation);
-        for entry in &mut content.entries {
-            entry.remediations.push(content.remediations.len());
+        for entry in &mut *entries {
+            entry.remediations.push(all.len());
         }
-        content.remediations.push((remediation, vec![0]));
+        all.push((remediation, vec![0]));
     }
 }
 
 /// A solution does not state which product it is for, so its versions count only if there is one.
-fn add_fixes(content: &mut Content, solution: &str) {
-    let mut pairs = content.entries.windows(2);
+fn add_fixes(entries: &mut [Entry], solution: &str) {
+    let mut pairs = entries.windows(2);
     if pairs.any(|pair| pair[0].subject.name != pair[1].subject.name) {
         return;
     }
 
-    for entry in &mut content.entries {
+    for entry in entries {
         let listed = match &*entry.versions {
             Versions::Some(range) => range.listed.as_slice(),
             Versions::All | Versions::Unreadable => &[],

@@ -1,13 +1,13 @@
-//! The entries of a CVE record: from its list of products, and from prose where that list fails.
+//! The entries of a CVE record: from its lists of products, and from prose where those fail.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::prose::{Phrase, phrases, share_proper_term};
 use super::record::CveRecord;
-use super::versions::{approximate, by_status, is_plain};
+use super::versions::{approximate, by_status, is_plain, of_module, status_named};
 use crate::entry::{Entry, Listing, Status, Subject};
 use crate::formats::json::{items, raw, text, too_many};
 use crate::limits::{LINE_CHARS_MAX, NAME_CHARS_MAX, TEXT_CHARS_MAX};
@@ -16,17 +16,30 @@ use crate::name::{Vendor, split};
 use crate::text::{clean, fold, is_among, tokens};
 use crate::version::Versions;
 
-pub(super) fn entries(record: &CveRecord) -> Result<Vec<Entry>, ParseError> {
+/// The entries of each container. Those of the authority are the first.
+pub(super) fn entries(record: &CveRecord) -> Result<Vec<(&Value, Vec<Entry>)>, ParseError> {
     let described = phrases(&record.description());
     if record.products().count().max(described.len()) > PRODUCTS_MAX {
         return Err(too_many("products", PRODUCTS_MAX));
     }
 
+    let mut all = vec![(record.cna(), of_authority(record, &described))];
+    for container in record.additions().iter().filter(|it| is_of_supplier(it)) {
+        all.push((container, of_supplier(container)));
+    }
+
+    if all.iter().map(|(_, own)| own.len()).sum::<usize>() > PRODUCTS_MAX {
+        return Err(too_many("products", PRODUCTS_MAX));
+    }
+    Ok(all)
+}
+
+fn of_authority(record: &CveRecord, described: &[Phrase]) -> Vec<Entry> {
     let listed = items(&record.cna()["affected"]);
     let mut reader = Reader {
-        maker: maker(record, &described),
+        maker: maker(record, described),
         has_one_product: listed.len() == 1,
-        described: &described,
+        described,
         entries: Vec::new(),
     };
     for product in listed {
@@ -36,21 +49,78 @@ pub(super) fn entries(record: &CveRecord) -> Result<Vec<Entry>, ParseError> {
     let is_read = !listed.is_empty()
         && listed.iter().all(|product| !name_of(product).is_empty())
         && reader.entries.iter().all(|entry| entry.versions.is_read());
-    if reader.entries.is_empty() {
-        // Others derive their lists from the description, with vendors as CPE spells them.
-        for product in record.products() {
-            let vendor = format!("{}, {}", vendor_of(product), reader.maker);
-            reader.add_product(product, vendor.trim_matches([',', ' ']));
+    let has_products = !reader.entries.is_empty();
+
+    for product in record.applicable() {
+        if !reader.has_read(product) {
+            reader.add_product(product, &vendor_of(product));
         }
     }
-    if !is_read {
-        reader.add_prose(&described, "");
+
+    // Others derive their lists from the description, with vendors as CPE spells them. What they
+    // say of the authority's own vendors adds only their errors.
+    let maker = Vendor::parse(&reader.maker);
+    let others = record.additions().iter().filter(|it| !is_of_supplier(it));
+    for product in others.flat_map(|container| items(&container["affected"])) {
+        let vendor = vendor_of(product);
+        if !has_products {
+            let vendors = format!("{vendor}, {}", reader.maker);
+            reader.add_product(product, vendors.trim_matches([',', ' ']));
+        } else if !Vendor::parse(&vendor).is_related(&maker) && !reader.has_read(product) {
+            reader.add_product(product, &vendor);
+        }
     }
 
-    if reader.entries.len() > PRODUCTS_MAX {
-        return Err(too_many("products", PRODUCTS_MAX));
+    if !is_read {
+        reader.add_prose(described, "", true);
     }
-    Ok(reader.entries)
+    reader.entries
+}
+
+/// What a maker says of its products that contain the flaw. The description is not about them.
+fn of_supplier(container: &Value) -> Vec<Entry> {
+    let listed = items(&container["affected"]);
+    let mut reader = Reader {
+        maker: supplier(container),
+        has_one_product: false,
+        described: &[],
+        entries: Vec::new(),
+    };
+
+    // A product may be listed once for each of its packages, and the worst of them counts.
+    let mut by_package = BTreeMap::new();
+    for product in listed {
+        if let Some(status) = status_without_versions(product) {
+            let key = (vendor_of(product), name_of(product));
+            let worst = by_package.entry(key).or_insert(status);
+            *worst = status.min(*worst);
+        } else {
+            reader.add_product(product, &vendor_of(product));
+        }
+    }
+    for ((vendor, name), status) in by_package {
+        reader.push(reader.subject(&vendor, &name, Versions::All), status);
+    }
+    reader.entries
+}
+
+/// A supplier's container is marked as one, or else has the name of its products' vendor.
+fn is_of_supplier(container: &Value) -> bool {
+    let provider = &container["providerMetadata"];
+    let is_marked = [container, provider].map(|it| it["x_adpType"] == "supplier");
+    let name = Vendor::parse(&supplier(container));
+
+    is_marked.contains(&true)
+        || raw(&provider["shortName"]).ends_with("-SADP")
+        || items(&container["affected"])
+            .iter()
+            .any(|product| Vendor::parse(&vendor_of(product)).is_related(&name))
+}
+
+fn supplier(container: &Value) -> String {
+    let name = text(&container["providerMetadata"]["shortName"], NAME_CHARS_MAX);
+    let name = name.trim_end_matches("-SADP").trim_end_matches("-ADP");
+    name.to_owned()
 }
 
 struct Reader<'a> {
@@ -74,11 +144,18 @@ impl Reader<'_> {
             return;
         }
 
+        let modules = modules_of(product);
         for (status, versions) in by_status(product) {
             if status == Status::Affected && !versions.is_read() {
                 self.add_field(&name, &name, vendor);
             }
-            self.push(self.subject(vendor, &name, versions), status);
+            if modules.is_empty() {
+                self.push(self.subject(vendor, &name, versions), status);
+            } else {
+                let mut subject = self.subject(vendor, &name, of_module(status, versions));
+                subject.text = clean(&format!("{} (of {modules})", subject.text), LINE_CHARS_MAX);
+                self.push(subject, status);
+            }
         }
 
         // Where the description has a wider range than the list, the wider one counts.
@@ -98,6 +175,19 @@ impl Reader<'_> {
         }
     }
 
+    /// Whether an entry with readable versions has all words of this product's name.
+    fn has_read(&self, product: &Value) -> bool {
+        let name = name_of(product);
+        self.entries.iter().any(|entry| {
+            let own = fold(&format!(
+                "{} {}",
+                entry.subject.vendor_text, entry.subject.name
+            ));
+            let is_own = |word: &str| tokens(&own).any(|token| token.eq_ignore_ascii_case(word));
+            entry.versions.is_read() && tokens(&name).all(is_own)
+        })
+    }
+
     /// A field with prose, which may list several products with their versions.
     fn add_field(&mut self, field: &str, product: &str, vendor: &str) {
         let mut found = phrases(field);
@@ -105,13 +195,13 @@ impl Reader<'_> {
             product.clone_into(&mut first.name);
         }
         if found.iter().any(|phrase| phrase.versions.is_some()) {
-            self.add_prose(&found, vendor);
+            self.add_prose(&found, vendor, false);
         }
     }
 
     /// Prose clears a version only if it states versions once, so that none can have been given to
     /// the wrong product.
-    fn add_prose(&mut self, found: &[Phrase], vendor: &str) {
+    fn add_prose(&mut self, found: &[Phrase], vendor: &str, is_description: bool) {
         let is_single = found.iter().filter(|it| it.versions.is_some()).count() == 1;
         let mut known: HashSet<&str> = HashSet::new();
         for phrase in found.iter().filter(|phrase| !phrase.name.is_empty()) {
@@ -123,18 +213,16 @@ impl Reader<'_> {
             };
             known.extend(tokens(&phrase.name));
 
-            self.push_phrase(vendor, &phrase.name, versions);
-            for name in phrase.shorter_names() {
-                self.push_phrase(vendor, &name, Versions::Unreadable);
+            let shorter = phrase.shorter_names().into_iter();
+            let shorter = shorter.map(|name| (name, Versions::Unreadable));
+            for (name, versions) in [(phrase.name.clone(), versions)].into_iter().chain(shorter) {
+                let mut subject = self.subject(vendor, &name, versions);
+                // "Remote users" is no class of products.
+                subject.is_class &= subject.versions.is_read();
+                subject.is_phrase = is_description;
+                self.push(subject, Status::Affected);
             }
         }
-    }
-
-    fn push_phrase(&mut self, vendor: &str, name: &str, versions: Versions) {
-        let mut subject = self.subject(vendor, name, versions);
-        // "Remote users" is no class of products.
-        subject.is_class &= subject.versions.is_read();
-        self.push(subject, Status::Affected);
     }
 
     fn subject(&self, vendor: &str, name: &str, versions: Versions) -> Subject {
@@ -199,6 +287,27 @@ fn name_of(product: &Value) -> String {
         .into_iter()
         .find(|name| !name.is_empty())
         .unwrap_or_default()
+}
+
+/// The parts of a product to which its versions apply, or empty.
+fn modules_of(product: &Value) -> String {
+    let modules = Vec::from_iter(items(&product["modules"]).iter().map(stated));
+    clean(&modules.join(", "), NAME_CHARS_MAX)
+}
+
+/// The status of a supplier's product whose versions are those of a package, or not listed.
+fn status_without_versions(product: &Value) -> Option<Status> {
+    let package = stated(&product["packageName"]);
+    let is_of_package = !package.is_empty() && !package.eq_ignore_ascii_case(&name_of(product));
+    let versions = items(&product["versions"]);
+    if name_of(product).is_empty() || !(is_of_package || versions.is_empty()) {
+        return None;
+    }
+
+    let listed = versions.iter().map(|item| status_named(&item["status"]));
+    listed
+        .chain([status_named(&product["defaultStatus"])])
+        .min()
 }
 
 /// A name, or empty for a placeholder. CPE has underscores for spaces.

@@ -1,11 +1,13 @@
 //! The JSON of a CVE record, before the costly reading of its products.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use miniz_oxide::deflate::compress_to_vec;
 use miniz_oxide::inflate::decompress_to_vec;
 use serde_json::Value;
 
+use super::cpe;
 use crate::formats::encoding::decode;
 use crate::formats::json::{items, raw};
 use crate::limits::FILE_BYTES_MAX;
@@ -13,7 +15,11 @@ use crate::name::Makers;
 use crate::text::clean;
 
 /// A CVE record, read only as far as it takes to select it.
-pub struct CveRecord(Value);
+pub struct CveRecord {
+    root: Value,
+    /// The products of its `cpeApplicability`.
+    applicable: Vec<Value>,
+}
 
 impl CveRecord {
     /// `None` for any other file, and for a damaged one.
@@ -51,34 +57,65 @@ impl CveRecord {
         if let Some(Value::Object(cna)) = root.pointer_mut("/containers/cna") {
             cna.retain(|field, _| !field.starts_with("x_") && field != "references");
         }
-        Self(root)
+        Self::with_applicable(root)
+    }
+
+    fn with_applicable(root: Value) -> Self {
+        let mut record = Self {
+            root,
+            applicable: Vec::new(),
+        };
+        record.applicable = record.containers().flat_map(cpe::products).collect();
+        record
     }
 
     pub(super) fn pack(&self) -> Arc<[u8]> {
-        compress_to_vec(self.0.to_string().as_bytes(), COMPRESSION_LEVEL).into()
+        compress_to_vec(self.root.to_string().as_bytes(), COMPRESSION_LEVEL).into()
     }
 
     pub(crate) fn unpack(packed: &[u8]) -> Self {
         let json = decompress_to_vec(packed).expect("`pack` has compressed it");
-        Self(serde_json::from_slice(&json).expect("`pack` has written JSON that was parsed before"))
+        let root = serde_json::from_slice(&json);
+        Self::with_applicable(root.expect("`pack` has written JSON that was parsed before"))
     }
 
     pub(super) fn metadata(&self) -> &Value {
-        &self.0[METADATA]
+        &self.root[METADATA]
     }
 
     /// What the CVE Numbering Authority states.
     pub(super) fn cna(&self) -> &Value {
-        &self.0["containers"]["cna"]
+        &self.root["containers"]["cna"]
     }
 
-    /// That of the authority, then those that others such as CISA have added.
+    /// What others have added, such as CISA or the maker of a product that contains the flaw.
+    pub(super) fn additions(&self) -> &[Value] {
+        items(&self.root["containers"]["adp"])
+    }
+
     pub(super) fn containers(&self) -> impl Iterator<Item = &Value> {
-        std::iter::once(self.cna()).chain(items(&self.0["containers"]["adp"]))
+        std::iter::once(self.cna()).chain(self.additions())
+    }
+
+    pub(super) fn applicable(&self) -> &[Value] {
+        &self.applicable
     }
 
     pub(super) fn products(&self) -> impl Iterator<Item = &Value> {
-        self.containers().flat_map(|it| items(&it["affected"]))
+        let listed = self.containers().flat_map(|it| items(&it["affected"]));
+        listed.chain(&self.applicable)
+    }
+
+    /// Of its description and products, in whatever order the file has fields and products.
+    pub(super) fn products_checksum(&self) -> u32 {
+        let of_product = |product: &Value| {
+            let mut product = Value::from_iter(PRODUCT_FIELDS.map(|it| product[it].clone()));
+            product.sort_all_objects();
+            product.to_string()
+        };
+
+        let products = BTreeSet::from_iter(self.products().map(of_product));
+        crc32fast::hash((self.description() + &String::from_iter(products)).as_bytes())
     }
 
     /// Uncut, in one line; of a rejected record the reason.
@@ -99,5 +136,14 @@ pub(super) fn english(list: &Value) -> impl Iterator<Item = &str> {
         .filter_map(|item| item["value"].as_str())
 }
 
+const PRODUCT_FIELDS: [&str; 7] = [
+    "vendor",
+    "product",
+    "packageName",
+    "modules",
+    "platforms",
+    "defaultStatus",
+    "versions",
+];
 const METADATA: &str = "cveMetadata";
 const COMPRESSION_LEVEL: u8 = 6;

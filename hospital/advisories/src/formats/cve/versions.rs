@@ -57,6 +57,14 @@ pub(super) fn approximate(versions: Versions) -> Versions {
     versions.with(|range| range.is_approximate = true)
 }
 
+/// The versions of a module may not be those of the device, so they clear none.
+pub(super) fn of_module(status: Status, versions: Versions) -> Versions {
+    match versions {
+        Versions::All if status == Status::NotAffected => Versions::Unreadable,
+        versions => approximate(versions),
+    }
+}
+
 fn add(all: &mut BTreeMap<Status, Versions>, status: Status, more: Versions) {
     let united = match (all.remove(&status), more) {
         (None, only) => only,
@@ -187,14 +195,13 @@ fn of_range(
     if low.is_none() && !is_open {
         parts.push((status, Versions::Unreadable));
     }
-    for change in items(&item["changes"]) {
-        let at = single(&text(&change["at"], TEXT_CHARS_MAX))?;
+    for (at, next) in changes(item)? {
         // Two fixes in a row are those of two release trains.
-        if status_of(change) == status || low.as_ref().is_some_and(|low| !at.reaches(low)) {
+        if next == status || low.as_ref().is_some_and(|low| !at.reaches(low)) {
             return None;
         }
         parts.push((status, between(low, Some(before(&at)))));
-        status = status_of(change);
+        status = next;
         low = Some(at);
     }
 
@@ -207,6 +214,25 @@ fn of_range(
     Some(parts)
 }
 
+/// The `changes` of a range in ascending order, which the format leaves to its readers. `None` if
+/// one cannot be read or ordered.
+fn changes(item: &Value) -> Option<Vec<(Version, Status)>> {
+    if items(&item["changes"]).len() > CHANGES_MAX {
+        return None;
+    }
+
+    let mut sorted = Vec::<(Version, Status)>::new();
+    for change in items(&item["changes"]) {
+        let at = single(&text(&change["at"], TEXT_CHARS_MAX))?;
+        let mut position = 0;
+        for (earlier, _) in &sorted {
+            position += usize::from(at.compare(earlier)?.is_ge());
+        }
+        sorted.insert(position, (at, status_of(change)));
+    }
+    Some(sorted)
+}
+
 /// The conversion from format 4 ends "from 1.3.0" with the name of its release train and a star:
 /// `1.3.0*`, `1.3*` or `Orbis*`. Unlike `1.*`, that is no bound.
 fn is_starred_name(end: &str) -> bool {
@@ -215,7 +241,11 @@ fn is_starred_name(end: &str) -> bool {
 }
 
 fn status_of(item: &Value) -> Status {
-    match raw(&item["status"]) {
+    status_named(&item["status"])
+}
+
+pub(super) fn status_named(name: &Value) -> Status {
+    match raw(name) {
         "affected" => Status::Affected,
         "unaffected" => Status::NotAffected,
         _ => Status::UnderInvestigation,
@@ -252,3 +282,6 @@ fn between(low: Option<Version>, high: Option<Bound>) -> Versions {
         ..Range::default()
     })
 }
+
+/// Each change of a range is compared with all others.
+const CHANGES_MAX: usize = 256;
