@@ -39,6 +39,7 @@ mod version;
 mod working_set;
 
 pub use catalog::{Catalog, Scope};
+pub use condition::names_windows_edition;
 pub use entry::{EntrySummary, Reading, Status};
 pub use formats::cve::CveRecord;
 pub use formats::parse;
@@ -48,7 +49,7 @@ pub use model::{
     Advisory, Assessment, Content, Document, Epss, Exploited, Kev, ListedProduct, ParseError,
     Product, Remediation, RemediationKind, Rows, Verdict, Vulnerability,
 };
-pub use name::{Makers, may_be_same_maker};
+pub use name::{Makers, maker_key, may_be_same_maker};
 pub use remedy::Remedy;
 pub use support::{ExploitedFamily, Release, SupportDates, SupportEnd, Systems};
 pub use version::compare_versions;

@@ -4,14 +4,14 @@
 //! never clear a device.
 
 use std::cmp::Ordering;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::compared::{Compared, Relation, has_one_product, is_of_vendor};
 use super::outcome::{Outcome, Strength, of_entry};
 use super::proof::Proof;
 use crate::device::Device;
 use crate::entry::{Entry, Source};
-use crate::model::Content;
+use crate::model::{Content, ListedProduct};
 use crate::name::{Fit, Form, Level, Likeness, Term, compare, split};
 use crate::text::{has_digit, is_among};
 use crate::version::Versions;
@@ -79,10 +79,15 @@ impl<'a> Compared<'a> {
     /// Descriptions have everyday words and whole logs, in which parts of any model occur.
     fn is_model_in_prose(&self) -> bool {
         let fit = &self.fit;
-        if self.relation == Relation::Other {
-            return fit.level == Level::Exact;
+        let is_significant = fit.likeness == Likeness::Significant;
+        if self.is_maker_mentioned {
+            return fit.level == Level::Exact || (is_significant && fit.is_specific);
         }
-        fit.level == Level::Exact || (fit.likeness == Likeness::Significant && fit.is_specific)
+
+        let is_rare = fit.weight >= OTHER_VENDOR_WEIGHT_MIN || fit.has_model_number;
+        let is_name = is_significant && fit.is_specific && fit.weight >= NO_VENDOR_WEIGHT_MIN;
+        (fit.level == Level::Exact && (is_rare || is_name))
+            || (self.relation == Relation::Unknown && is_name)
     }
 
     /// Whether the names are so alike that the other vendor may be a dealer or a former owner.
@@ -365,6 +370,19 @@ pub(super) fn outcomes<'a>(
         .map(|(candidate, outcome)| (candidate.entry, outcome))
         .chain(others)
         .collect()
+}
+
+/// The products of all candidates that do not clear the device. One that fits less well than the
+/// best counts too, since a person may answer that the best is not the hospital's.
+pub(super) fn products_in_question<'a>(
+    candidates: &[Candidate<'a>],
+    device: &'a Device,
+) -> Vec<ListedProduct> {
+    let open = candidates
+        .iter()
+        .filter(|it| !it.outcome(device).is_cleared());
+    let products = BTreeSet::from_iter(open.map(|it| it.entry.subject.listed_product()));
+    Vec::from_iter(products)
 }
 
 /// Whether the model lacks only its edition, and its version is affected in each of several.

@@ -26,6 +26,8 @@ pub(super) struct Compared<'a> {
     pub(super) relation: Relation,
     /// Its entry is a phrase, and the device has a vendor that is not known to be the entry's.
     pub(super) is_foreign_phrase: bool,
+    /// The advisory lists or mentions the device's vendor.
+    pub(super) is_maker_mentioned: bool,
     /// How well the model fits those that the entry leaves out.
     pub(super) exception: Option<Level>,
 }
@@ -68,6 +70,7 @@ impl<'a> Compared<'a> {
         {
             fit.level = Level::Possible;
         }
+        let is_maker_mentioned = relation != Relation::Other;
         let relation = relation.given_names(content, entry, device, &fit);
         // Two large vendors use one word for unrelated products.
         let names_differ = fit.has_extra || !(fit.is_complete || has_digit(&subject.name));
@@ -83,6 +86,7 @@ impl<'a> Compared<'a> {
             is_foreign_phrase: subject.is_phrase
                 && relation != Relation::Same
                 && !device.vendor.is_empty(),
+            is_maker_mentioned,
             exception: exception.map(|fit| fit.level),
         })
     }
@@ -102,14 +106,18 @@ impl Relation {
                 || device.model.starts_with(&subject.vendor)
         };
 
+        // An entry without a vendor is a stranger's, unless the maker or the model is named.
+        let may_be_of_maker = self != Self::Other || fit.level <= Level::Shortened;
+
         if self == Self::Same || is_brand() {
             // A company of several trades counts only together with a matching model.
-            let is_matching = fit.level <= Level::Shortened || fit.is_likely;
+            let is_matching = fit.level == Level::Exact
+                || (fit.is_specific && (fit.level <= Level::Shortened || fit.is_likely));
             if !is_matching && is_of_other_trade(content, entry, device) {
                 return Self::Mentioned;
             }
             Self::Same
-        } else if device.vendor.is_empty() || subject.vendor.is_empty() {
+        } else if device.vendor.is_empty() || (subject.vendor.is_empty() && may_be_of_maker) {
             Self::Unknown
         } else {
             self

@@ -10,19 +10,18 @@ mod resemblance;
 mod unnamed;
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use self::candidates::{Candidate, outcomes};
+use self::candidates::{Candidate, outcomes, products_in_question};
 use self::compared::Compared;
 pub(crate) use self::compared::Relation;
 use self::outcome::{Outcome, Strength};
 use self::proof::{Answer, Proof};
 use crate::device::Device;
-use crate::entry::Entry;
+use crate::entry::{Entry, Source};
 use crate::limits::REMEDIATIONS_MAX;
-use crate::model::{Advisory, Assessment, Content, ListedProduct, Remediation, Verdict};
-use crate::name::{Level, Naming};
+use crate::model::{Advisory, Assessment, Content, Remediation, Verdict};
+use crate::name::{Level, Naming, compare};
 
 /// What one advisory shares with a device.
 #[derive(Default)]
@@ -48,6 +47,33 @@ pub(crate) fn assess(
     device: &Device,
     explains_absence: bool,
 ) -> Option<Assessment> {
+    let mut found = verdict(advisory, hit, device, explains_absence)?;
+
+    // "That product is not ours" is no answer if its maker has named the device's own model.
+    let is_about_product = !found.products.is_empty() && hit.relation == Relation::Same;
+    if is_about_product && names_exactly(&advisory.content, hit, device) {
+        found.products.clear();
+    }
+    Some(found)
+}
+
+/// Whether an entry of a related vendor, or the prose, has the model and nothing else.
+fn names_exactly(content: &Content, hit: &Hit, device: &Device) -> bool {
+    let related = hit.entries.iter().filter(|(_, is_related)| *is_related);
+    let listed = related.flat_map(|(at, _)| &content.entries[*at].subject.names);
+    let mentions = content.mentions.near(&device.model);
+    let mentioned = mentions.filter(|it| it.source != Source::Denial);
+
+    let mut names = listed.chain(mentioned.map(|it| &it.name));
+    names.any(|name| compare(name, &device.model, &[]).is_some_and(|it| it.level == Level::Exact))
+}
+
+fn verdict(
+    advisory: &Arc<Advisory>,
+    hit: &Hit,
+    device: &Device,
+    explains_absence: bool,
+) -> Option<Assessment> {
     let content = &advisory.content;
     let relation = if device.vendor.is_empty() {
         Relation::Unknown
@@ -56,7 +82,7 @@ pub(crate) fn assess(
     };
 
     // An advisory of the device's vendor can also list products of other vendors.
-    let compare = |&(position, has_related_vendor): &(usize, bool)| {
+    let with_device = |&(position, has_related_vendor): &(usize, bool)| {
         let relation = if relation == Relation::Same && !has_related_vendor {
             Relation::Mentioned
         } else {
@@ -64,7 +90,7 @@ pub(crate) fn assess(
         };
         Compared::new(&content.entries[position], content, device, relation)
     };
-    let compared: Vec<Compared<'_>> = hit.entries.iter().filter_map(compare).collect();
+    let compared: Vec<Compared<'_>> = hit.entries.iter().filter_map(with_device).collect();
 
     let not_applicable = |proof| {
         let nearest = compared.iter().min_by_key(|entry| entry.fit.rank());
@@ -136,6 +162,21 @@ impl Assessment {
             ..Answer::Ask(reason).assessment(advisory, None)
         }
     }
+
+    /// Adds the products that raise another question of this advisory about the same device.
+    pub fn add_products_of(&mut self, other: &Self) {
+        if other.needs_name {
+            return;
+        }
+
+        if other.products.is_empty() {
+            self.products.clear();
+        } else if !self.products.is_empty() {
+            self.products.extend_from_slice(&other.products);
+            self.products.sort();
+            self.products.dedup();
+        }
+    }
 }
 
 /// Joins the answers of one advisory for two names of one product.
@@ -148,18 +189,11 @@ pub(crate) fn worse(first: Assessment, second: Assessment) -> Assessment {
         (first, second)
     };
     if other.verdict != Verdict::NotAffected {
+        worst.add_products_of(&other);
         worst.vulnerabilities.extend(other.vulnerabilities);
         worst.vulnerabilities.sort_unstable();
         worst.vulnerabilities.dedup();
         worst.concerned_names.extend(other.concerned_names);
-
-        if other.products.is_empty() && !other.needs_name {
-            worst.products.clear();
-        } else if !worst.products.is_empty() && other.needs_name == worst.needs_name {
-            worst.products.extend(other.products);
-            worst.products.sort();
-            worst.products.dedup();
-        }
     }
     worst
 }
@@ -281,24 +315,13 @@ fn by_entries(
             Verdict::Affected | Verdict::Ask => remediations(advisory, entries, &vulnerabilities),
         },
         vulnerabilities,
-        products: products_in_question(&outcomes, worst.verdict),
+        products: match worst.verdict {
+            Verdict::Ask => products_in_question(candidates, device),
+            Verdict::Affected | Verdict::NotAffected => Vec::new(),
+        },
         ..answer.assessment(advisory, Some(entry))
     };
     Some(found.without_downgrades())
-}
-
-/// The products of all entries that do not clear the device, if the verdict is a question.
-fn products_in_question(
-    outcomes: &[(&Entry, Outcome<'_>)],
-    verdict: Verdict,
-) -> Vec<ListedProduct> {
-    if verdict != Verdict::Ask {
-        return Vec::new();
-    }
-
-    let open = outcomes.iter().filter(|(_, outcome)| !outcome.is_cleared());
-    let products = BTreeSet::from_iter(open.map(|(entry, _)| entry.subject.listed_product()));
-    Vec::from_iter(products)
 }
 
 /// The verdict on one vulnerability, and the position of the outcome that decided.

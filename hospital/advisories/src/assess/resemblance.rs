@@ -121,7 +121,12 @@ fn search_prose(
         let is_clear = match relation {
             _ if is_by_chance(mention, model, fit) => false,
             Relation::Same => fit.is_specific || (is_whole && fit.level == Level::Exact),
-            Relation::Mentioned => fit.is_specific && (is_whole || fit.level <= Level::Shortened),
+            Relation::Mentioned => {
+                let has_word = fit.keys & !model.keys(Term::is_number) != 0;
+                fit.is_specific
+                    && fit.likeness != Likeness::Inferred
+                    && (is_whole || (has_word && fit.level <= Level::Shortened))
+            }
             Relation::Unknown | Relation::Other => {
                 is_whole && fit.is_specific && mention.source == Source::Title
             }

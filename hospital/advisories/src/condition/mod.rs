@@ -7,6 +7,7 @@ mod system;
 use std::fmt;
 
 use self::date::Period;
+pub use self::system::names_windows_edition;
 pub(crate) use self::system::without_system;
 use crate::name::{Role, Term, split};
 use crate::text::{fold, is_among, split_once, split_parentheses, tokens};

@@ -12,6 +12,12 @@ pub(super) fn edition(text: &str) -> Option<String> {
     find(text).map(|(edition, ..)| edition.to_ascii_lowercase())
 }
 
+/// Whether a text names an edition of Windows as the conditions of advisories do.
+#[must_use]
+pub fn names_windows_edition(text: &str) -> bool {
+    find(text).is_some()
+}
+
 /// The text without "Windows XP" and the like, unless `is_leading_product` and it begins so.
 pub(crate) fn without_system(text: &str, is_leading_product: bool) -> String {
     let Some((_, start, end)) = find(text) else {

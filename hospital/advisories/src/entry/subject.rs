@@ -85,7 +85,8 @@ impl Subject {
         let is_class = (listing.is_nameless() && names.iter().all(|name| name.form != Form::Full))
             || (models.is_none()
                 && !matches!(&versions, Versions::Some(range) if range.is_approximate)
-                && is_class(&name, &names));
+                && is_class(&name, &names))
+            || (is_unlisted(&name) && !vendor.has_other_trades());
         let (short, remarks) = split_parentheses(&name);
         Self {
             text,
@@ -173,6 +174,13 @@ impl Subject {
             conditions: Vec::new(),
         }
     }
+}
+
+/// "Multiple printers" and "CX, MX, et al." do not say which products they are.
+fn is_unlisted(name: &str) -> bool {
+    let first = tokens(name).next().unwrap_or_default();
+    let last = tokens(name).last().unwrap_or_default();
+    (is_among(first, "multiple various several") && last.ends_with('s')) || is_among(last, "al etc")
 }
 
 fn is_class(name: &str, names: &[Name]) -> bool {

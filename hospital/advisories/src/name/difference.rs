@@ -225,6 +225,7 @@ fn are_other_members(overlap: &Overlap<'_>, named: &Term, typed: &Term) -> bool 
             !is_list
                 && !may_describe(overlap, named, typed)
                 && !starts_description(overlap, named)
+                && !describes_code(overlap, typed)
                 && (are_attached || !overlap.has_model_number() || is_code())
         }
         (false, true) => {
@@ -335,6 +336,16 @@ fn starts_description(overlap: &Overlap<'_>, named: &Term) -> bool {
         .skip(1);
     let mut after = after.filter(|term| term.role != Role::Optional);
     named.is_proper(7) && after.clone().count() >= 2 && after.all(|term| term.role == Role::Filler)
+}
+
+/// "Lumera Blood Culture System" says in words what a "Lumera FX" is, and has no code to differ in.
+fn describes_code(overlap: &Overlap<'_>, typed: &Term) -> bool {
+    let own = overlap.name.select(false).map(|(_, term)| term);
+    let own = Vec::from_iter(own.filter(|term| term.role != Role::Optional));
+
+    matches!(own[..], [_, _, .., last] if last.role == Role::Filler)
+        && own.iter().all(|term| term.has_letters(4))
+        && !typed.has_letters(4)
 }
 
 fn differs_in_line(overlap: &Overlap<'_>) -> bool {

@@ -26,6 +26,12 @@ pub fn may_be_same_maker(one: &str, other: &str) -> bool {
     one.is_empty() || other.is_empty() || one.is_related(&other)
 }
 
+/// A maker's name without case, punctuation and terms such as "Inc.".
+#[must_use]
+pub fn maker_key(name: &str) -> String {
+    significant(&fold(name)).concat()
+}
+
 impl Makers {
     pub fn new<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         let mut makers = Self::default();

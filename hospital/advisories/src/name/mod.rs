@@ -19,7 +19,7 @@ pub(crate) use code::order_number_forms;
 pub(crate) use compare::{Fit, Level, compare};
 pub(crate) use difference::Difference;
 pub(crate) use expand::{Form, Name, expand};
-pub use makers::{Makers, may_be_same_maker};
+pub use makers::{Makers, maker_key, may_be_same_maker};
 pub(crate) use model::{Model, Naming};
 pub(crate) use overlap::Likeness;
 pub(crate) use terms::{Term, split};

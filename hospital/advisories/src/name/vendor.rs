@@ -150,6 +150,11 @@ impl Vendor {
         maker.is_medical() || !is_same_company
     }
 
+    /// Whether products of other trades appear under its name too.
+    pub(crate) fn has_other_trades(&self) -> bool {
+        self.has_other_trades
+    }
+
     fn is_medical(&self) -> bool {
         self.tokens.iter().any(|token| is_of_health_care(token))
     }

@@ -10,8 +10,17 @@ pub(super) fn first_unaffected<'a>(
     name: &str,
     own: Option<&Version>,
 ) -> Vec<&'a Version> {
+    // A phrase of the description may be another name for any listed product.
+    let is_named = |entry: &&Entry| entry.subject.name == name;
+    let is_phrase = entries
+        .iter()
+        .filter(is_named)
+        .all(|it| it.subject.is_phrase);
+    let of_product = entries
+        .iter()
+        .filter(|entry| is_named(entry) || (is_phrase && !entry.subject.is_phrase));
+
     let mut ranges = Vec::new();
-    let of_product = entries.iter().filter(|entry| entry.subject.name == name);
     for entry in of_product.filter(|entry| entry.status <= Status::UnderInvestigation) {
         match &*entry.versions {
             Versions::All => return Vec::new(),

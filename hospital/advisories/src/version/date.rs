@@ -34,6 +34,16 @@ pub(super) fn as_version(text: &str) -> Option<String> {
     Some(format!("{year}.{month}.{day}"))
 }
 
+/// Whether both may be dates such as `16.05.2025`, whose order is not that of their numbers.
+pub(super) fn may_be_in_other_order(one: &[u64], other: &[u64]) -> bool {
+    let date = |numbers: &[u64]| match *numbers {
+        [day @ 1..=31, month @ 1..=12, year @ 2000..2040] => Some([year, month, day]),
+        _ => None,
+    };
+    let dates = date(one).zip(date(other));
+    dates.is_some_and(|(own, named)| own.cmp(&named) != one.cmp(other))
+}
+
 /// Compares two numbers of versions. Of dates that end with their year, as `21112017` does, only
 /// the years have a known order.
 pub(super) fn compare_numbers(one: u64, other: u64) -> Option<Ordering> {

@@ -133,6 +133,9 @@ impl Version {
         {
             return None;
         }
+        if date::may_be_in_other_order(&self.numbers, &other.numbers) {
+            return None;
+        }
         let series = [self, other].into_iter().filter(|it| it.is_series);
         let shortest = series.map(|it| it.numbers.len()).min();
         let count = shortest.unwrap_or(self.numbers.len().max(other.numbers.len()));

@@ -187,3 +187,207 @@ fn a_record_is_unpacked_once_a_product_needs_it() {
         );
     }
 }
+
+fn before(vendor: &str, product: &str, end: &str) -> Value {
+    let versions = json!([{"version": "0", "lessThan": end, "status": "affected"}]);
+    json!({"vendor": vendor, "product": product, "versions": versions})
+}
+
+#[test]
+fn a_container_of_the_maker_is_read_beside_that_of_the_authority() {
+    let mut file = record(
+        before("Libraries", "libparse", "9.0"),
+        "A flaw in libparse.",
+    );
+    file["containers"]["adp"] = json!([{
+        "providerMetadata": {"shortName": "norvane-SADP"},
+        "affected": [before("Norvane", "Lumera", "V2.4")],
+    }]);
+    check_table("Lumera | 2.3 | _ | 2.4", |model, version| {
+        answer(&catalog(&[&file]), model, version)
+    });
+}
+
+#[test]
+fn an_applicability_statement_is_read() {
+    let mut file = described("A flaw.");
+    let matched = json!({
+        "vulnerable": true,
+        "criteria": "cpe:2.3:a:norvane:lumera:*:*:*:*:*:*:*:*",
+        "versionStartIncluding": "2.0",
+        "versionEndExcluding": "2.4",
+    });
+    let nodes = json!([{"operator": "OR", "cpeMatch": [matched]}]);
+    file["containers"]["cna"]["cpeApplicability"] = json!([{"nodes": nodes}]);
+    check_table("Lumera | 2.0; 2.3 | | 2.4", |model, version| {
+        answer(&catalog(&[&file]), model, version)
+    });
+}
+
+#[test]
+fn changes_are_read_in_the_order_of_their_versions() {
+    let mut file = listed("version=1.0,lessThan=4.0", "A flaw.");
+    file["containers"]["cna"]["affected"][0]["versions"][0]["changes"] = json!([
+        {"at": "3.2", "status": "unaffected"},
+        {"at": "2.4", "status": "unaffected"},
+        {"at": "3.0", "status": "affected"},
+    ]);
+    check_table("Lumera | 2.3; 3.1 | | 2.4; 3.2", |model, version| {
+        answer(&catalog(&[&file]), model, version)
+    });
+}
+
+#[test]
+fn a_range_of_a_module_clears_no_device() {
+    let mut file = listed("lessThan=2.4", "A flaw.");
+    file["containers"]["cna"]["affected"][0]["modules"] = json!(["Wi-Fi card"]);
+    let found = answer(&catalog(&[&file]), "Lumera", "7.0");
+    assert_eq!(found.verdict, Verdict::Ask);
+}
+
+#[test]
+fn a_version_after_a_range_is_cleared_with_the_remark_that_no_fix_is_named() {
+    let file = listed("lessThanOrEqual=2.4", "A flaw.");
+    let found = answer(&catalog(&[&file]), "Lumera", "2.5");
+    assert_eq!(found.verdict, Verdict::NotAffected);
+    assert!(found.reason.contains("no fix is named"), "{}", found.reason);
+}
+
+#[test]
+fn the_end_of_a_range_is_the_fix() {
+    for (fields, expected) in [("lessThan=2.4", true), ("lessThanOrEqual=2.4", false)] {
+        let found = answer(&catalog(&[&listed(fields, "A flaw.")]), "Lumera", "2.0");
+        let remedy = found.remedy();
+        assert_eq!(remedy.advice.contains("Update to 2.4"), expected);
+        assert_eq!(!remedy.fixable.is_empty(), expected);
+    }
+}
+
+/// The verdict, or `none`.
+fn verdict(file: &Value, vendor: &str, model: &str) -> &'static str {
+    let found = catalog(&[file]).assess(&device(vendor, model, "2.0"));
+    found.first().map_or("none", |it| it.verdict.as_str())
+}
+
+#[test]
+fn the_name_of_a_company_of_several_trades_raises_no_question_by_itself() {
+    for (vendor, product, maker, model, expected) in [
+        ("HP", "All controllers", "Philips", "Lumera 5", "none"),
+        ("HP", "Netra CX 9300 Switch", "Philips", "CX70", "none"),
+        (
+            "Siemens",
+            "Gridnet Server",
+            "Draeger",
+            "Lumera 8000",
+            "none",
+        ),
+        (
+            "Fujifilm",
+            "Multiple printers and scanners",
+            "Fujifilm",
+            "Lumera",
+            "none",
+        ),
+        ("HP", "Lumera 5", "Philips", "Lumera 5", "affected"),
+        ("Philips", "All monitors", "Philips", "Lumera 5", "ask"),
+    ] {
+        let description = "An attacker who reaches port 8000 can read files.";
+        let file = record(before(vendor, product, "3.0"), description);
+        assert_eq!(verdict(&file, maker, model), expected, "{product}");
+    }
+}
+
+#[test]
+fn words_of_a_strangers_description_are_no_products() {
+    let log = "BUG at net/orbit/dev.c:66 in version 6.1 of the kernel.";
+    let kernel = json!({"vendor": "Linux", "product": "Linux", "versions": [
+        {"version": "ab12", "lessThan": "cd34", "status": "affected", "versionType": "git"}]});
+
+    for (file, model, expected) in [
+        (record(kernel, log), "Orbit", "none"),
+        (
+            described("A parser mishandles the PAC."),
+            "Vela PACS",
+            "none",
+        ),
+        (
+            described("Wget accepts raw space (0x20)."),
+            "Dosimax Space",
+            "none",
+        ),
+        (
+            record(before("n/a", "Lumex Processors", "3.0"), ""),
+            "LumexVue 40",
+            "none",
+        ),
+        (
+            described("Dosimax before 3.0 has a flaw."),
+            "Dosimax",
+            "affected",
+        ),
+    ] {
+        assert_eq!(verdict(&file, "Norvane", model), expected, "{model}");
+    }
+}
+
+#[test]
+fn a_single_version_of_the_description_is_not_cleared_by_the_list() {
+    let table = "
+        Lumera version 2.4 trusts its clients. | 2.3 | 2.4 | 2.5
+        Lumera version 2.4 contains a patch. | 2.3 | | 2.4";
+    check_table(table, |text, version| {
+        answer(
+            &catalog(&[&listed("lessThan=2.4", text)]),
+            "Lumera",
+            version,
+        )
+    });
+}
+
+#[test]
+fn a_description_clears_nothing_that_a_partly_read_list_names() {
+    let versions = json!([
+        {"version": "all with the tag nossl", "status": "affected"},
+        {"version": "All", "lessThanOrEqual": "3.1", "status": "affected"},
+    ]);
+    let product = json!({"vendor": "Norvane", "product": "P2P SDK", "versions": versions});
+    let text = "The Norvane P2P products (SDKs using versions before 3.1, any with a tag) leak.";
+    let found = answer(&catalog(&[&record(product, text)]), "P2P SDK", "3.1");
+    assert_ne!(found.verdict, Verdict::NotAffected);
+    assert_eq!(found.remedy().advice, "");
+}
+
+#[test]
+fn dotted_dates_are_not_ordered_as_numbers() {
+    let table = "lessThan=16.05.2025 | 15.05.2025 | 31.12.2024; 01.12.2025 | 17.05.2025";
+    check_table(table, |fields, version| {
+        answer(&catalog(&[&listed(fields, "A flaw.")]), "Lumera", version)
+    });
+}
+
+#[test]
+fn an_entry_that_only_describes_its_products_clears_none_of_them() {
+    for (product, model) in [
+        ("Lumera Blood Culture System", "Lumera FX"),
+        ("Lumera Blood Culture System", "Lumera FX40"),
+        ("Multiple printers and scanners", "QB-2750"),
+        ("CX, XC, MS, et. al.", "MS821"),
+    ] {
+        let file = record(before("Norvane", product, "3.0"), "A flaw.");
+        assert_ne!(verdict(&file, "Norvane", model), "none", "{model}");
+        assert_ne!(verdict(&file, "Norvane", model), "not_affected", "{model}");
+    }
+}
+
+#[test]
+fn a_question_names_no_product_if_the_maker_names_the_model_itself() {
+    for (product, description, count) in [
+        ("Lumera XS Plus", "A flaw.", 1),
+        ("Lumera XS Plus", "The Lumera XS is also affected.", 0),
+        ("Lumera XS", "A flaw.", 0),
+    ] {
+        let file = record(before("Norvane", product, "3.0"), description);
+        let found = answer(&catalog(&[&file]), "Lumera XS", "");
+        assert_eq!((found.verdict, found.products.len()), (Verdict::Ask, count));
+    }
+}

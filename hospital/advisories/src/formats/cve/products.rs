@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::prose::{Phrase, phrases, share_proper_term};
 use super::record::CveRecord;
-use super::versions::{approximate, by_status, is_plain, of_module, status_named};
+use super::versions::{approximate, by_status, is_plain, of_module, only, status_named};
 use crate::entry::{Entry, Listing, Status, Subject};
 use crate::formats::json::{items, raw, text, too_many};
 use crate::limits::{LINE_CHARS_MAX, NAME_CHARS_MAX, TEXT_CHARS_MAX};
@@ -71,8 +71,10 @@ fn of_authority(record: &CveRecord, described: &[Phrase]) -> Vec<Entry> {
         }
     }
 
+    // Beside a list, a phrase without versions is a word of the explanation, or a line of a log.
     if !is_read {
-        reader.add_prose(described, "", true);
+        let is_product = |phrase: &&Phrase| !has_products || phrase.versions.is_some();
+        reader.add_prose(described.iter().filter(is_product), "", true);
     }
     reader.entries
 }
@@ -158,19 +160,30 @@ impl Reader<'_> {
             }
         }
 
-        // Where the description has a wider range than the list, the wider one counts.
-        let folded = fold(&name);
+        self.add_described_versions(&name, vendor);
+    }
+
+    /// Where the description has a wider range than the list, the wider one counts. A single
+    /// version that it names, such as the end of the list's "before 3.0", is in question.
+    fn add_described_versions(&mut self, name: &str, vendor: &str) {
+        let folded = fold(name);
         for phrase in self.described {
-            if let Some(versions @ Versions::Some(range)) = &phrase.versions
-                && range.has_interval()
-                && (fold(&phrase.name).ends_with(&folded)
-                    || (self.has_one_product
-                        && (phrase.name.is_empty() || share_proper_term(&name, &phrase.name))))
+            let Some(versions @ Versions::Some(range)) = &phrase.versions else {
+                continue;
+            };
+            let is_named = fold(&phrase.name).ends_with(&folded)
+                || (self.has_one_product && share_proper_term(name, &phrase.name));
+
+            if range.has_interval()
+                && (is_named || (self.has_one_product && phrase.name.is_empty()))
             {
                 self.push(
-                    self.subject(vendor, &name, versions.clone()),
+                    self.subject(vendor, name, versions.clone()),
                     Status::Affected,
                 );
+            } else if is_named && !phrase.is_near_fix {
+                let subject = self.subject(vendor, name, only(&range.listed));
+                self.push(subject, Status::UnderInvestigation);
             }
         }
     }
@@ -195,16 +208,23 @@ impl Reader<'_> {
             product.clone_into(&mut first.name);
         }
         if found.iter().any(|phrase| phrase.versions.is_some()) {
-            self.add_prose(&found, vendor, false);
+            self.add_prose(found.iter(), vendor, false);
         }
     }
 
     /// Prose clears a version only if it states versions once, so that none can have been given to
-    /// the wrong product.
-    fn add_prose(&mut self, found: &[Phrase], vendor: &str, is_description: bool) {
-        let is_single = found.iter().filter(|it| it.versions.is_some()).count() == 1;
+    /// the wrong product, and a description only if the list has none.
+    fn add_prose<'p>(
+        &mut self,
+        found: impl Iterator<Item = &'p Phrase> + Clone,
+        vendor: &str,
+        is_description: bool,
+    ) {
+        let has_range = |entry: &Entry| matches!(*entry.versions, Versions::Some(_));
+        let is_single = found.clone().filter(|it| it.versions.is_some()).count() == 1
+            && !(is_description && self.entries.iter().any(has_range));
         let mut known: HashSet<&str> = HashSet::new();
-        for phrase in found.iter().filter(|phrase| !phrase.name.is_empty()) {
+        for phrase in found.filter(|phrase| !phrase.name.is_empty()) {
             let versions = match phrase.versions.clone() {
                 Some(versions) if is_single && phrase.is_closed => versions,
                 Some(versions) => approximate(versions),

@@ -12,6 +12,8 @@ pub(super) struct Phrase {
     pub(super) versions: Option<Versions>,
     /// Whether nothing follows the versions that may extend them.
     pub(super) is_closed: bool,
+    /// Whether its sentence speaks of a fix, which these versions may have.
+    pub(super) is_near_fix: bool,
 }
 
 impl Phrase {
@@ -34,6 +36,7 @@ fn of_sentence(sentence: &str) -> Vec<Phrase> {
     let spaced = sentence.replace(',', ", ");
     let pieces: Vec<&str> = spaced.split_whitespace().collect();
     let is_denial = DENIALS.iter().any(|denial| sentence.contains(denial));
+    let is_near_fix = tokens(sentence).any(|it| is_among(it, FIXES) || is_among(it, FIX_WORDS));
 
     let mut phrases = Vec::new();
     let mut is_about_fix = false;
@@ -61,6 +64,7 @@ fn of_sentence(sentence: &str) -> Vec<Phrase> {
                 name,
                 versions,
                 is_closed: following.first().is_none_or(is_end),
+                is_near_fix,
             });
         }
         at += count.max(1);
@@ -156,6 +160,7 @@ const CONTINUATIONS: &str =
     "and or & with without except excluding as plus possibly onwards for on";
 /// The versions after one of these are not the affected ones.
 const FIXES: &str = "fixed patched resolved addressed corrected upgrade upgrading updating";
+const FIX_WORDS: &str = "fix fixes patch patches addresses resolves corrects mitigates update";
 const DENIALS: [&str; 5] = [
     "not affect",
     "not impact",

@@ -61,8 +61,28 @@ pub(super) fn approximate(versions: Versions) -> Versions {
 pub(super) fn of_module(status: Status, versions: Versions) -> Versions {
     match versions {
         Versions::All if status == Status::NotAffected => Versions::Unreadable,
-        versions => approximate(versions),
+        versions @ (Versions::All | Versions::Some(_) | Versions::Unreadable) => {
+            approximate(versions)
+        }
     }
+}
+
+/// These versions, as a range that leaves no doubt about others.
+pub(super) fn only(versions: &[Version]) -> Versions {
+    let intervals = versions.iter().map(|version| {
+        let bound = Bound {
+            version: version.clone(),
+            inclusion: Inclusion::Included,
+        };
+        Interval {
+            low: Some(bound.clone()),
+            high: Some(bound),
+        }
+    });
+    Versions::Some(Range {
+        intervals: intervals.collect(),
+        ..Range::default()
+    })
 }
 
 fn add(all: &mut BTreeMap<Status, Versions>, status: Status, more: Versions) {
