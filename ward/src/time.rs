@@ -212,6 +212,16 @@ impl TypedTime {
     }
 }
 
+impl From<Date> for TypedTime {
+    fn from(date: Date) -> Self {
+        Self {
+            day: Some(Day::Date(date)),
+            clock: None,
+            zone: TypedZone::Local,
+        }
+    }
+}
+
 impl FromStr for TypedTime {
     type Err = &'static str;
 

@@ -125,8 +125,14 @@ pub(crate) const HISTORY_CHANGES_MAX: u32 = 500;
 /// Devices that are named of one step of a history.
 pub(crate) const NAMED_DEVICES_MAX: usize = 3;
 
-/// Findings that one request decides about.
-pub(crate) const DECIDED_FINDINGS_MAX: usize = 50;
+/// Findings or devices that one request changes.
+pub(crate) const SELECTED_MAX: usize = 500;
+
+/// Models that the list names of one finding.
+pub(crate) const FINDING_MODELS_MAX: usize = 3;
+
+/// How often the collector requests a feed, unless it has another interval already.
+pub(crate) const FEED_INTERVAL: Duration = Duration::from_hours(6);
 
 /// How long the gateways may take to apply a route before they are shown as pending.
 pub(crate) const ROUTE_WAIT: Duration = Duration::from_secs(10);

@@ -24,7 +24,7 @@ pub(crate) struct Privileges {
     outage: Mutex<Option<(u64, String)>>,
 }
 
-/// The buttons of the pages of a device, a finding and a case.
+/// The buttons that the pages have.
 #[derive(Clone, Copy, Default, Serialize)]
 pub(crate) struct Buttons {
     contain: bool,
@@ -32,6 +32,7 @@ pub(crate) struct Buttons {
     revoke: bool,
     edit: bool,
     decide: bool,
+    change_feeds: bool,
 }
 
 impl Privileges {
@@ -107,12 +108,14 @@ impl Privileges {
             .iter()
             .any(|it| !it.starts_with("ward:"));
         let contain = has_own_policy || self.has_any(&CONTAINING);
+        let decide = has_own_policy || self.has_any(&DECIDING);
         Buttons {
             contain,
             release: contain,
             revoke: contain && !self.is_personal,
             edit: has_own_policy || self.has_any(&EDITING),
-            decide: has_own_policy || self.has_any(&DECIDING),
+            decide,
+            change_feeds: decide && !self.is_personal,
         }
     }
 

@@ -6,6 +6,7 @@ use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
 use findings::Decisions;
+use findings::assignment::Assignments;
 use findings::evaluation::Controls;
 use findings::patch::Patches;
 use firmware::Approved;
@@ -24,6 +25,7 @@ pub(crate) struct Declarations {
     pub(crate) routes: Arc<Routes>,
     pub(crate) decisions: Decisions,
     pub(crate) patches: Patches,
+    pub(crate) assignments: Assignments,
     /// Documents that this version cannot read.
     pub(crate) unreadable: usize,
     pub(crate) controls: Controls,
@@ -73,6 +75,7 @@ impl Declarations {
             },
             decisions: Decisions::new(decisions.0),
             patches: Patches::new(patches.0),
+            assignments: Assignments::default(),
             controls: Controls::default(),
             warnings: Vec::new(),
         };
@@ -91,12 +94,17 @@ impl Declarations {
     }
 
     async fn read_controls(&mut self, client: &Client) -> Result<(), Error> {
-        let (plan, firmware, secrets, documents) = futures::join!(
+        let (plan, firmware, secrets, documents, assignments) = futures::join!(
             load_plan(client, &self.declared),
             Approved::load(client),
             client.list_secrets("device/"),
-            load(client, DocumentKind::Device)
+            load(client, DocumentKind::Device),
+            Assignments::load(client)
         );
+        let (assignments, unreadable) = assignments.map_err(|error| describe(client, &error))?;
+        self.assignments = assignments;
+        self.unreadable += unreadable;
+
         let documents = self.optional(client, "MDS2 answers", documents)?;
         let services = self.declared.services.iter();
         let upstreams = services.map(|(it, _)| (it.name.clone(), it.upstream.clone()));

@@ -222,7 +222,7 @@ impl Collector {
         warnings.extend(self.feeds.warnings(now_ms));
         let declarations = self.evaluator.declarations();
         warnings.extend(declarations.iter().flat_map(|it| it.warnings.clone()));
-        if let Some(count @ 1..) = declarations.map(|it| it.unreadable) {
+        if let Some(count @ 1..) = declarations.as_ref().map(|it| it.unreadable) {
             warnings.push(format!(
                 "Documents that this collector cannot read, and ignores: {count}."
             ));
@@ -236,8 +236,13 @@ impl Collector {
                 "{count} findings on devices are not listed: the collector stores {OCCURRENCES_MAX}."
             ));
         }
+
+        let mut findings = list(&register, request);
+        if let Some(declarations) = &declarations {
+            declarations.assignments.add_to(&mut findings);
+        }
         v1::ListFindingsResponse {
-            findings: list(&register, request),
+            findings,
             totals: Some(register.totals.clone()),
             now_ms,
             evaluated_ms: register.totals.time_ms,

@@ -51,6 +51,7 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         ("PutDocument", Some("share")) => "share a case with others",
         ("PutDocument", Some("absence")) => "plan or end the absence of a device",
         ("PutDocument", Some("patch")) => "record the state of a patch",
+        ("PutDocument", Some("assignment")) => "assign a finding",
         ("PutDocument", Some("device")) | ("UpdateDevice", _) => "change the data of a device",
         ("PutDocument", Some(kind)) => return format!("store a record of the kind {kind}"),
         ("PutPolicy", _) if resource.starts_with(PLAIN_ORDER_PREFIX) => {
@@ -148,6 +149,9 @@ fn of_decision(decision: &Decision) -> String {
         }
         Outcome::Affected => format!("record that {title:?} affects {devices}"),
         Outcome::NotAffected => format!("record that {title:?} does not affect {devices}"),
+        Outcome::AnotherProduct if decision.product.is_some() => {
+            format!("record, for later advisories too, that {title:?} is none of {devices}")
+        }
         Outcome::AnotherProduct => {
             format!("record that {title:?} is about another product than {devices}")
         }

@@ -78,6 +78,25 @@ impl Findings {
         Ok(listed.findings)
     }
 
+    /// Some findings with all their devices, after every earlier write, in the collector's order.
+    ///
+    /// # Errors
+    ///
+    /// `INVALID_ARGUMENT` when a number is that of none.
+    pub async fn several(&self, numbers: &[u64]) -> Result<Vec<v1::Finding>, Error> {
+        if let [only] = numbers {
+            return Ok(vec![self.get(*only).await?]);
+        }
+
+        let mut found = self.all().await?;
+        found.retain(|finding| numbers.contains(&finding.number));
+        let is_missing = |number: &&u64| found.iter().all(|it| it.number != **number);
+        match numbers.iter().find(is_missing) {
+            Some(number) => Err(no_finding(*number)),
+            None => Ok(found),
+        }
+    }
+
     /// One finding with all its devices, after every earlier write.
     ///
     /// # Errors
@@ -91,9 +110,13 @@ impl Findings {
             ..v1::ListFindingsRequest::default()
         };
         let found = self.collector.list_findings(request).await?.findings.pop();
-        found.filter(|it| it.number == number).ok_or_else(|| {
-            let message = format!("there is no finding F-{number}; `ward finding list` shows them");
-            Error::new(Reason::InvalidArgument, message)
-        })
+        found
+            .filter(|it| it.number == number)
+            .ok_or_else(|| no_finding(number))
     }
+}
+
+fn no_finding(number: u64) -> Error {
+    let message = format!("there is no finding F-{number}; `ward finding list` shows them");
+    Error::new(Reason::InvalidArgument, message)
 }

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use collector_api::finding::{ADVISORY, FindingState, QUESTION};
-use collector_api::v1::{Finding, Occurrence};
+use collector_api::v1::{DecisionInForce, Finding, Occurrence};
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
 use common::time::{DAY_MS, timestamp};
 use jiff::tz::TimeZone;
 use kms_client::Client;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::decision::{Decision, Outcome, Target, UNCLEAR_SYSTEM, UNNAMED_MODEL, Who};
 use crate::documents::write;
@@ -34,12 +34,34 @@ pub struct Choice {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
     /// An acceptance: the open devices, or else the accepted ones. An answer to a question: all
-    /// devices of that model and version, later ones too. A withdrawal: all that have a decision.
+    /// devices of the models and versions that have no answer yet, later ones too. A withdrawal:
+    /// all that have a decision.
     Finding,
+    /// As [`Scope::Finding`], for the devices of these models and versions.
+    Models(Vec<ModelVersion>),
     /// Those of [`Scope::Finding`] and, now and later, all of their class: of their model, or
     /// without one, with their fingerprint.
     Class,
     Devices(Vec<String>),
+}
+
+/// What some devices of a finding have in common.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+pub struct ModelVersion {
+    pub vendor: String,
+    pub model: String,
+    pub version: String,
+}
+
+impl ModelVersion {
+    #[must_use]
+    pub fn of(on: &Occurrence) -> Self {
+        Self {
+            vendor: on.vendor.clone(),
+            model: on.model.clone(),
+            version: on.version.clone(),
+        }
+    }
 }
 
 /// A decision that is stored.
@@ -56,6 +78,8 @@ pub struct Decided {
     /// Whether it applies to later devices too.
     pub applies_to_later_devices: bool,
     pub documents: Vec<String>,
+    /// The decisions of other people that were in force on these devices.
+    pub replaced: Vec<DecisionInForce>,
 }
 
 /// Stores a decision about `finding`, which must have its occurrences. The collector applies it at
@@ -102,7 +126,15 @@ pub async fn decide(client: &Client, finding: &Finding, choice: &Choice) -> Resu
         devices: chosen.iter().map(|it| it.device_id.clone()).collect(),
         applies_to_later_devices,
         documents,
+        replaced: decisions_of_others(&chosen, client.id().id()),
     })
+}
+
+fn decisions_of_others(on: &[&Occurrence], own_id: &str) -> Vec<DecisionInForce> {
+    let all = on.iter().filter_map(|it| it.decision.as_ref());
+    let others = all.filter(|decision| decision.author != own_id);
+    let by_name = BTreeMap::from_iter(others.map(|decision| (&decision.name, decision)));
+    by_name.into_values().cloned().collect()
 }
 
 /// The end of an acceptance that lasts this long. Whole days end with the local day, so that the
@@ -124,7 +156,7 @@ pub fn end_of_acceptance(now_ms: u64, period: Duration) -> u64 {
     last_second.map_or(end_ms, |second: u64| second * 1_000)
 }
 
-fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
+pub(crate) fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
     check_length("reason", &choice.reason, TEXT_BYTES_MAX)?;
     check_length("owner", &choice.owner, NAME_BYTES_MAX)?;
     let is_acceptance = choice.outcome == Outcome::Accepted;
@@ -156,51 +188,72 @@ fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(), Error> {
     Err(Error::new(Reason::InvalidArgument, problem))
 }
 
-fn select<'a>(finding: &'a Finding, choice: &Choice) -> Result<Vec<&'a Occurrence>, Error> {
-    let invalid = |message: String| Error::new(Reason::InvalidArgument, message);
-    let is_withdrawal = choice.outcome == Outcome::Withdrawn && choice.scope != Scope::Class;
-    let candidates = finding
-        .occurrences
-        .iter()
-        .filter(|it| !it.is(FindingState::Resolved));
-    let mut candidates: Vec<_> = candidates
-        .filter(|it| !is_withdrawal || it.decision.is_some())
-        .collect();
+pub(crate) fn select<'a>(
+    finding: &'a Finding,
+    choice: &Choice,
+) -> Result<Vec<&'a Occurrence>, Error> {
     let id = finding.id();
+    let is_withdrawal = choice.outcome == Outcome::Withdrawn && choice.scope != Scope::Class;
     let lacks = if is_withdrawal {
         "has no decision"
     } else {
         "is not detected"
     };
+
+    let mut candidates = Vec::from_iter(&finding.occurrences);
+    candidates.retain(|it| !it.is(FindingState::Resolved));
+    candidates.retain(|it| !is_withdrawal || it.decision.is_some());
     if let Scope::Devices(ids) = &choice.scope {
         let known: BTreeSet<&str> = candidates.iter().map(|it| it.device_id.as_str()).collect();
         if let Some(device) = ids.iter().find(|it| !known.contains(it.as_str())) {
-            return Err(invalid(format!(
+            return Err(Error::invalid(format!(
                 "{id} {lacks} on {device:?}; `ward finding show {id}` lists its devices"
             )));
         }
         let named: BTreeSet<&str> = ids.iter().map(String::as_str).collect();
         candidates.retain(|it| named.contains(it.device_id.as_str()));
-    } else if choice.outcome == Outcome::Accepted {
-        let has_open = candidates.iter().any(|it| it.is(FindingState::Open));
-        let chosen = if has_open {
-            FindingState::Open
-        } else {
-            FindingState::Accepted
-        };
-        candidates.retain(|it| it.is(chosen));
-    } else if choice.outcome == Outcome::Withdrawn
-        && candidates.iter().any(|it| !it.is(FindingState::Open))
-    {
-        // The answer `affected` is withdrawn only where there is nothing else to withdraw.
-        candidates.retain(|it| !it.is(FindingState::Open) || it.decision.is_none());
+    } else {
+        if let Scope::Models(models) = &choice.scope {
+            candidates.retain(|it| models.contains(&ModelVersion::of(it)));
+        }
+        narrow(&mut candidates, finding, choice.outcome);
     }
+
+    let is_standing = |on: &&Occurrence| on.decision.iter().any(|it| it.is_standing);
     if candidates.is_empty() {
-        Err(invalid(format!(
+        Err(Error::invalid(format!(
             "{id} {lacks} on any device; nothing was decided"
+        )))
+    } else if choice.outcome == Outcome::Withdrawn && candidates.iter().all(is_standing) {
+        Err(Error::invalid(format!(
+            "{id} has only a standing answer; withdraw that, which `ward finding standing list` \
+             shows"
         )))
     } else {
         Ok(candidates)
+    }
+}
+
+/// Leaves the devices that a decision is about if it names none.
+fn narrow(candidates: &mut Vec<&Occurrence>, finding: &Finding, outcome: Outcome) {
+    let has = |state| candidates.iter().any(|it| it.is(state));
+    let has_open = has(FindingState::Open);
+    let has_accepted = has(FindingState::Accepted);
+
+    match outcome {
+        Outcome::Accepted if has_open => candidates.retain(|it| it.is(FindingState::Open)),
+        Outcome::Accepted => candidates.retain(|it| it.is(FindingState::Accepted)),
+        // The answer `affected` is withdrawn only where there is nothing else to withdraw.
+        Outcome::Withdrawn if has_accepted || has(FindingState::NotAffected) => {
+            candidates.retain(|it| !it.is(FindingState::Open) || it.decision.is_none());
+        }
+        Outcome::Withdrawn => {}
+        // An answer for the rest of a question leaves those for its other models.
+        Outcome::Affected | Outcome::NotAffected | Outcome::AnotherProduct => {
+            if finding.rule == QUESTION && (has_open || has_accepted) {
+                candidates.retain(|it| !it.is(FindingState::NotAffected));
+            }
+        }
     }
 }
 
@@ -235,21 +288,32 @@ pub(crate) fn target(finding: &Finding, choice: &Choice, on: &Occurrence) -> Tar
 
 fn who(finding: &Finding, choice: &Choice, on: &Occurrence) -> Who {
     let is_for_class = match (&choice.scope, choice.outcome) {
-        (Scope::Devices(_), _) | (Scope::Finding, Outcome::Accepted) => false,
+        (Scope::Devices(_), _) | (Scope::Finding | Scope::Models(_), Outcome::Accepted) => false,
         // Devices without a version may have any, so an answer about one says nothing of the next.
         (scope, Outcome::Affected | Outcome::NotAffected) => {
             !on.version.is_empty() && (*scope == Scope::Class || finding.rule == QUESTION)
         }
-        (Scope::Finding, Outcome::Withdrawn) => on.decision.iter().any(|it| it.is_for_class),
+        (Scope::Finding | Scope::Models(_), Outcome::Withdrawn) => {
+            on.decision.iter().any(|it| it.is_for_class)
+        }
         (Scope::Class, Outcome::Accepted | Outcome::Withdrawn) | (_, Outcome::AnotherProduct) => {
             true
         }
     };
-    if is_for_class && !on.model.is_empty() {
+    if is_for_class {
+        class_of(on)
+    } else {
+        Who::Devices(vec![on.device_id.clone()])
+    }
+}
+
+/// Its model, or else its fingerprint, or else the device alone.
+pub(crate) fn class_of(on: &Occurrence) -> Who {
+    if !on.model.is_empty() {
         let vendor = on.vendor.clone();
         let model = on.model.clone();
         Who::Model { vendor, model }
-    } else if is_for_class && !on.fingerprint.is_empty() {
+    } else if !on.fingerprint.is_empty() {
         Who::Class(on.fingerprint.clone())
     } else {
         Who::Devices(vec![on.device_id.clone()])
@@ -285,6 +349,7 @@ fn document(finding: &Finding, choice: &Choice) -> Decision {
         subject: finding.decision_subject().to_owned(),
         vulnerabilities: known.into_iter().collect(),
         targets: Vec::new(),
+        product: None,
     }
 }
 

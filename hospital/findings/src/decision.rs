@@ -1,6 +1,9 @@
 //! The body of a document of the kind `decision`. Readers ignore fields that they lack.
 
-use collector_api::v1::DecisionInForce;
+use std::fmt;
+
+use collector_api::v1::{DecisionInForce, ListedProduct};
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 /// What a person decided about one finding. It names rule and subject, not the finding's number,
@@ -22,6 +25,17 @@ pub struct Decision {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub vulnerabilities: Vec<String>,
     pub targets: Vec<Target>,
+    /// Of a standing answer and its withdrawal. Their subject is the id of this product.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub product: Option<StandingProduct>,
+}
+
+/// A product as advisories name it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StandingProduct {
+    /// May be empty.
+    pub vendor: String,
+    pub name: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,10 +77,62 @@ pub enum Who {
 }
 
 impl Decision {
+    /// A standing answer or its withdrawal, without owner and reason.
+    pub(crate) fn standing(product: &StandingProduct, members: &[&Who], outcome: Outcome) -> Self {
+        let targets = members.iter().map(|who| Target {
+            version: String::new(),
+            match_digest: Some(String::new()),
+            who: Who::clone(who),
+        });
+        Self {
+            outcome,
+            title: product.to_string(),
+            until: String::new(),
+            owner: String::new(),
+            reason: String::new(),
+            rule: STANDING.to_owned(),
+            subject: product.id(),
+            vulnerabilities: Vec::new(),
+            targets: targets.collect(),
+            product: Some(product.clone()),
+        }
+    }
+
     /// When it ends, in milliseconds since 1970; 0 if it has no readable end.
     #[must_use]
     pub fn until_ms(&self) -> u64 {
         common::time::parse_rfc3339(&self.until).unwrap_or(0)
+    }
+}
+
+impl StandingProduct {
+    pub(crate) fn of(listed: &ListedProduct) -> Self {
+        Self {
+            vendor: listed.vendor.clone(),
+            name: listed.name.clone(),
+        }
+    }
+
+    /// Such as `S-3fa9c1d207be`. Case, blanks, punctuation and legal forms do not change it.
+    #[must_use]
+    pub fn id(&self) -> String {
+        let name = self.name.to_lowercase();
+        let name = name.replace(
+            |letter: char| !letter.is_alphanumeric() && letter != '+',
+            "",
+        );
+        let key = format!("{}\n{name}", advisories::maker_key(&self.vendor));
+        let sum = digest(&SHA256, key.as_bytes());
+        format!("S-{}", hex::encode(&sum.as_ref()[..ID_BYTES]))
+    }
+}
+
+impl fmt::Display for StandingProduct {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &*self.vendor {
+            "" => out.write_str(&self.name),
+            vendor => write!(out, "{} of {vendor}", self.name),
+        }
     }
 }
 
@@ -91,3 +157,8 @@ impl Outcome {
 /// The rules of the questions that a declaration answers, and no decision.
 pub(crate) const UNCLEAR_SYSTEM: &str = "unclear-system";
 pub(crate) const UNNAMED_MODEL: &str = "unnamed-model";
+
+/// What a standing answer has in place of a rule.
+pub(crate) const STANDING: &str = "standing-answer";
+
+const ID_BYTES: usize = 6;

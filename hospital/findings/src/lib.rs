@@ -19,25 +19,31 @@
 //! * What is stored of a host: `host/`
 //! * A host's matches with indicators: `host/contact.rs`
 //! * Which decision applies: `in_force.rs`
+//! * Answers about a product, for all its advisories: `standing.rs`
+//! * Who works on a finding: `assignment.rs`
 //! * Patches and their import: `patch/`
-//! * The export as VEX: `vex/`
+//! * The export as CSV: `export.rs`; as VEX: `vex/`
 //! * Titles in plain language: `plain.rs`
 
+pub mod assignment;
 mod client;
 mod decide;
 mod decision;
 mod documents;
 pub mod evaluation;
+pub mod export;
 pub mod host;
 mod in_force;
 pub mod limits;
 pub mod patch;
 pub mod plain;
 mod severity;
+pub mod standing;
+pub mod support;
 pub mod vex;
 
 pub use client::Findings;
-pub use decide::{Choice, Decided, Scope, decide, end_of_acceptance};
-pub use decision::{Decision, Outcome, Target, Who};
+pub use decide::{Choice, Decided, ModelVersion, Scope, decide, end_of_acceptance};
+pub use decision::{Decision, Outcome, StandingProduct, Target, Who};
 pub use in_force::Decisions;
 pub use severity::{Rating, Severity};

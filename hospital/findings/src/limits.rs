@@ -50,3 +50,9 @@ pub const PASSWORD_UNUSED_MS: u64 = DAY_MS;
 
 /// Rows of a file of answers about patches.
 pub(crate) const ANSWER_ROWS_MAX: usize = 150_000;
+
+/// Products about which one question can get standing answers.
+pub(crate) const STANDING_PRODUCTS_MAX: usize = 20;
+
+/// Entries of the KEV catalog that a finding names of an operating system.
+pub(crate) const FAMILY_EXAMPLES_MAX: usize = 10;

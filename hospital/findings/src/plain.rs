@@ -2,7 +2,7 @@
 //! released, and keep their technical wording.
 
 use collector_api::finding::QUESTION;
-use collector_api::v1::{Finding, FindingVulnerability};
+use collector_api::v1::{ExploitedFamily, Finding, FindingVulnerability};
 use common::text::series;
 
 /// A title without identifiers. That of a rule other than the advisories' is plain already.
@@ -17,6 +17,10 @@ pub fn title(finding: &Finding) -> String {
     };
     if finding.rule == QUESTION {
         return format!("A warning may apply: {product}");
+    }
+    // That of a CVE record says what is wrong already.
+    if advisory.id.starts_with("CVE-") && !advisory.title.is_empty() {
+        return advisory.title.clone();
     }
     // An advisory may repeat the number, or its own title, as that of a vulnerability.
     let worst = advisory.vulnerabilities.first();
@@ -33,13 +37,29 @@ pub fn title(finding: &Finding) -> String {
 #[must_use]
 pub fn weakness(finding: &Finding) -> String {
     let Some(advisory) = &finding.advisory else {
-        return of_rule(&finding.rule).unwrap_or_default().to_owned();
+        let clause = of_rule(&finding.rule).unwrap_or_default();
+        return match &finding.exploited_family {
+            Some(family) => format!("{clause}. {}", exploitation(family)),
+            None => clause.to_owned(),
+        };
     };
     let text = consequences(&advisory.vulnerabilities);
     if finding.rule == QUESTION {
         return format!("{text} Whether that applies to these devices is not known.");
     }
     text
+}
+
+/// A sentence about the known exploited weaknesses of a family of operating systems.
+#[must_use]
+pub fn exploitation(family: &ExploitedFamily) -> String {
+    let ExploitedFamily { name, count, .. } = family;
+    let noun = if *count == 1 {
+        "weakness"
+    } else {
+        "weaknesses"
+    };
+    format!("Attackers have used {count} {noun} of {name}; which of them it has is not known.")
 }
 
 /// What a rule other than the advisories' says about a device, as a clause.

@@ -123,7 +123,8 @@ impl Dates {
     }
 }
 
-/// Returns the day as `YYYY-MM-DD`; a time of day is ignored.
+/// Returns the day as `YYYY-MM-DD`; a time of day is ignored. A month, a quarter or a year means
+/// its last day.
 ///
 /// # Errors
 ///
@@ -167,7 +168,7 @@ fn only_day(text: &str, order: Option<DateOrder>) -> Result<String, Error> {
         ))),
         [day] => Ok(day.to_string()),
         [one, other] => Err(Error::invalid(format!(
-            "{text:?} may be {one} or {other}: write it so, or import with --date-order"
+            "{text:?} may be {one} or {other}: write it so, or in an import give --date-order"
         ))),
         _ => Err(Error::invalid(format!(
             "{text:?} is no day: write YYYY-MM-DD"
@@ -187,7 +188,9 @@ fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
     let parts: Vec<_> = parts.filter(|it| !it.is_empty()).collect();
     let is_name = |part: &str| part.starts_with(char::is_alphabetic);
     match (&parts[..], order) {
+        (&[year], _) if year.len() == 4 => [last_day(year, "12"), None],
         (&[number], _) => [of_number(number), None],
+        (&[period, year] | &[year, period], _) if is_year(year) => [last_day(year, period), None],
         (&[year, month, day], _) if year.len() == 4 && !is_name(year) => {
             [of_parts(year, month, day), None]
         }
@@ -206,8 +209,11 @@ fn readings(text: &str, order: Option<DateOrder>) -> [Option<Date>; 2] {
     }
 }
 
-/// Puts blanks between the parts of `2027年3月4日` and `04mar2027`.
+/// Puts blanks between the parts of `2027年3月4日`, `04mar2027` and `2027q4`.
 fn separated(text: &str) -> String {
+    if let Some((year, quarter)) = text.split_once('q').filter(|it| is_year(it.0)) {
+        return format!("{year} q{quarter}");
+    }
     if text.find('年') == Some(4) {
         return text.replace(['年', '月', '日'], " ");
     }
@@ -234,6 +240,22 @@ fn of_number(text: &str) -> Option<Date> {
             .ok(),
         _ => None,
     }
+}
+
+fn is_year(part: &str) -> bool {
+    part.len() == 4 && part.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// That of a month, a quarter such as `q4`, or a half-year such as `h1`.
+fn last_day(year: &str, period: &str) -> Option<Date> {
+    let month = match period {
+        "q1" | "1q" => "3",
+        "q2" | "2q" | "h1" | "1h" => "6",
+        "q3" | "3q" => "9",
+        "q4" | "4q" | "h2" | "2h" => "12",
+        month => month,
+    };
+    Some(of_parts(year, month, "1")?.last_of_month())
 }
 
 fn of_parts(year: &str, month: &str, day: &str) -> Option<Date> {
@@ -297,6 +319,29 @@ mod tests {
                      20270314|46460|2027年3月14日|14MAR2027";
         for text in texts.split('|') {
             assert_eq!(parse_day(text, None).unwrap(), "2027-03-14", "{text}");
+        }
+    }
+
+    #[test]
+    fn a_month_a_quarter_or_a_year_means_its_last_day() {
+        for (texts, day) in [
+            (
+                "12/2025|12.2025|2025-12|December 2025|Dez. 2025|2025",
+                "2025-12-31",
+            ),
+            (
+                "Q4 2025|Q4/2025|2025-Q4|2025Q4|4Q 2025|H2 2025",
+                "2025-12-31",
+            ),
+            ("2/2028|Feb 2028", "2028-02-29"),
+            ("Q2 2026|H1 2026", "2026-06-30"),
+        ] {
+            for text in texts.split('|') {
+                assert_eq!(parse_day(text, None).unwrap(), day, "{text}");
+            }
+        }
+        for text in ["13/2025", "Q5 2025", "Dec-25", "12/25", "1809", "2025/2026"] {
+            assert!(parse_day(text, None).is_err(), "{text}");
         }
     }
 

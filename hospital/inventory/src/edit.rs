@@ -94,6 +94,27 @@ pub fn check(changes: &Changes) -> Result<(), Error> {
     Ok(())
 }
 
+/// As [`check`], and also refuses to give several devices a value that tells devices apart.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT`.
+pub fn check_for_several(changes: &Changes) -> Result<(), Error> {
+    let own = [
+        Field::Serial,
+        Field::AssetNumber,
+        Field::Mac,
+        Field::OtherMacs,
+    ];
+    match own.iter().find(|field| changes.contains_key(field)) {
+        Some(field) => Err(Error::invalid(format!(
+            "each device has its own {}; change it for one at a time, or import a list",
+            field.spaced_name()
+        ))),
+        None => check(changes),
+    }
+}
+
 async fn update_once(
     client: &Client,
     id: &str,
@@ -116,6 +137,9 @@ async fn update_once(
     let mut after = before.clone();
     for (field, value) in changes {
         after.set(*field, value);
+    }
+    if changes.contains_key(&Field::EndOfSupport) {
+        after.confirm_end_of_support();
     }
     let inventory = after.inventory();
     let document = after.document(device.enrolled_ms);

@@ -77,7 +77,7 @@ pub use detail::Detail;
 pub use diagnose::{Advice, AdviceStep, Cause, DeviceTask, Diagnosis};
 pub use field::{
     DeviceDocument, FIELDS, Field, FieldSpec, Fields, MOST_CRITICAL, Mds2Answer, criticality_rank,
-    is_sensitive, needs_naming, password_max_age, same_model, standard_criticality,
+    is_sensitive, needs_naming, password_max_age, same_model, standard_criticality, with_names,
 };
 pub use gateway_row::GatewayRow;
 pub use impact::Impact;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use advisories::may_be_same_maker;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::text::series;
@@ -12,7 +13,7 @@ use serde::Serialize;
 use crate::edit::{self, Changes};
 use crate::field::{Field, check_value, model_letters, names_in, same_model};
 use crate::phrases;
-use crate::profile::{Profile, Profiles, may_be_same_vendor};
+use crate::profile::{Profile, Profiles};
 use crate::row::Row;
 
 /// A model with its devices in service.
@@ -21,6 +22,26 @@ pub struct ListedModel<'a> {
     #[serde(flatten)]
     pub profile: Profile,
     pub devices: Vec<&'a str>,
+}
+
+impl ListedModel<'_> {
+    /// The names of its [`cells`](Self::cells).
+    pub fn columns() -> impl Iterator<Item = &'static str> {
+        ["vendor", "model", "devices"]
+            .into_iter()
+            .chain(Field::OF_MODEL.map(Field::as_str))
+    }
+
+    #[must_use]
+    pub fn cells(&self) -> Vec<String> {
+        let mut cells = vec![
+            self.profile.vendor.clone(),
+            self.profile.model.clone(),
+            self.devices.len().to_string(),
+        ];
+        cells.extend(Field::OF_MODEL.map(|field| self.profile.get(field).to_owned()));
+        cells
+    }
 }
 
 impl Row {
@@ -121,6 +142,14 @@ pub fn list<'a>(profiles: &Profiles, rows: &'a [Row]) -> Vec<ListedModel<'a>> {
     models
 }
 
+/// The models as a list that can be filled in and imported.
+#[must_use]
+pub fn csv(models: &[ListedModel<'_>]) -> String {
+    let header = ListedModel::columns().map(str::to_owned).collect();
+    let rows = models.iter().map(ListedModel::cells);
+    spreadsheet::write::table(std::iter::once(header).chain(rows))
+}
+
 /// The ids of the devices in service to which a profile applies.
 #[must_use]
 pub fn devices<'a>(profile: &Profile, rows: &'a [Row]) -> Vec<&'a str> {
@@ -166,6 +195,19 @@ pub fn find(
             "{model:?} may be {}: name its vendor and its full model",
             alternatives(several)
         ))),
+    }
+}
+
+/// The profile of a device, or else a new one for its model.
+///
+/// # Errors
+///
+/// As [`find`].
+pub fn of_device(profiles: &Profiles, row: &Row) -> Result<Profile, Error> {
+    let [vendor, model] = row.declared_make();
+    match row.profile.as_deref() {
+        Some(profile) => Ok(profile.clone()),
+        None => find(profiles, &[], vendor, model),
     }
 }
 
@@ -235,7 +277,7 @@ fn only_vendor<'a>(rows: &'a [Row], model: &str) -> Result<&'a str, Error> {
         .map(|[vendor, _]| vendor);
 
     let first = vendors.next().unwrap_or_default();
-    match vendors.find(|other| !may_be_same_vendor(first, other)) {
+    match vendors.find(|other| !may_be_same_maker(first, other)) {
         None => Ok(first),
         Some(other) => Err(Error::invalid(format!(
             "both {first:?} and {other:?} have a model {model:?}: name its vendor"

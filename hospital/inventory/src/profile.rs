@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use advisories::may_be_same_maker;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
@@ -154,31 +155,29 @@ impl Profiles {
             .flatten()
             .collect();
 
+        // Two spellings of one maker may each have a profile of the model.
         let mut by_link = BTreeMap::<_, Vec<_>>::new();
         for profile in documents
             .into_iter()
             .filter_map(|name| self.by_document.get(name))
         {
-            if may_be_same_vendor(vendor, &profile.vendor)
+            if may_be_same_maker(vendor, &profile.vendor)
                 && let Some(link) = profile.link(&model_keys, &other_keys)
             {
-                by_link.entry(link).or_default().push(profile);
+                let is_other_name = !begin_alike(vendor, &profile.vendor);
+                let rank = (is_other_name, link);
+                by_link.entry(rank).or_default().push(profile);
             }
         }
         by_link.into_values().next().unwrap_or_default()
     }
 }
 
-/// True for `Philips` and `Philips Healthcare`, `Draeger` and `Drägerwerk`, and if one is empty.
-pub(crate) fn may_be_same_vendor(one: &str, other: &str) -> bool {
+/// True for `Philips` and `Philips Healthcare`, and if one is empty.
+fn begin_alike(one: &str, other: &str) -> bool {
     let one = vendor_terms(one);
     let other = vendor_terms(other);
-    let begins = |long: &[String], short: &[String]| {
-        let short = short.concat();
-        short.is_empty() || (short.len() >= VENDOR_PREFIX_MIN && long.concat().starts_with(&short))
-    };
-
-    one.first() == other.first() || begins(&one, &other) || begins(&other, &one)
+    one.is_empty() || other.is_empty() || one.first() == other.first()
 }
 
 fn vendor_terms(vendor: &str) -> Vec<String> {
@@ -201,6 +200,3 @@ fn keys(vendor: &str, name: &str) -> impl Iterator<Item = String> {
         .map(|name| String::from_iter(model_letters(name)))
         .filter(|key| !key.is_empty())
 }
-
-/// `GE` is no short form of `Getinge`.
-const VENDOR_PREFIX_MIN: usize = 5;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::field::standard_criticality;
+use crate::field::{Field, standard_criticality};
 use crate::row::{Protection, Row, State};
 use crate::search::{Search, text_of};
 use crate::snapshot::Snapshot;
@@ -29,6 +29,9 @@ pub struct Query {
     pub criticality: Option<String>,
     /// With these words in its kind, in any case; the empty text selects rows without one.
     pub kind: Option<String>,
+    /// With these words in its own operating system, or else in its model's, in any case; the empty
+    /// text selects rows without one.
+    pub operating_system: Option<String>,
     pub fingerprint: Option<String>,
     /// Only rows with an observed value that contradicts the declared one.
     pub differs: bool,
@@ -124,6 +127,10 @@ impl Query {
             && self.first_seen_since_ms.is_none_or(is_recent)
             && is(&self.place, &row.place)
             && self.kind.as_ref().is_none_or(|kind| row.is_of_kind(kind))
+            && self
+                .operating_system
+                .as_ref()
+                .is_none_or(|it| runs(row, it))
             && criticality.is_none_or(|name| name == row.criticality)
             && is(&self.fingerprint, row.fingerprint())
             && self.gateway.as_ref().is_none_or(is_at)
@@ -133,6 +140,13 @@ impl Query {
             && (!self.differs || !row.differences.is_empty())
             && self.attention.is_none_or(|it| it.concerns(row, now_ms))
     }
+}
+
+fn runs(row: &Row, words: &str) -> bool {
+    let system = row.own_or_of_model(Field::OperatingSystem).to_lowercase();
+    let words = words.to_lowercase();
+    let is_own = |word: &str| system.split_whitespace().any(|own| own == word);
+    words.trim().is_empty() == system.is_empty() && words.split_whitespace().all(is_own)
 }
 
 impl Sort {

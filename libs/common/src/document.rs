@@ -50,6 +50,8 @@ pub enum DocumentKind {
     Order,
     /// What all devices of one model have in common; named by a digest of vendor and model.
     Model,
+    /// Who works on a finding, and by when; named by a digest of its rule and subject.
+    Assignment,
 }
 
 impl DocumentKind {
@@ -74,6 +76,7 @@ impl DocumentKind {
         Self::Port,
         Self::Order,
         Self::Model,
+        Self::Assignment,
     ];
 
     /// Its name in requests.
@@ -82,8 +85,8 @@ impl DocumentKind {
         self.into()
     }
 
-    /// Its name in policies. The addresses of orders count as segments, and models as classes, so
-    /// that the stored policies of routers and collectors permit them.
+    /// Its name in policies. The addresses of orders count as segments, models as classes, and
+    /// assignments as patches, so that the stored policies of routers and collectors permit them.
     #[must_use]
     pub fn policy_name(self) -> &'static str {
         if self == Self::Order {
@@ -91,6 +94,9 @@ impl DocumentKind {
         }
         if self == Self::Model {
             return Self::Class.as_str();
+        }
+        if self == Self::Assignment {
+            return Self::Patch.as_str();
         }
         self.as_str()
     }

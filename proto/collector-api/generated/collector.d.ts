@@ -27,6 +27,13 @@ declare namespace collector {
     rejects_only_probes: boolean;
     closed: boolean;
   }
+  interface Assignment {
+    assignee: string;
+    due: string;
+    author: string;
+    written_ms: number;
+    revision: number;
+  }
   interface AuditedMessages {
     reason: string;
     detail: string;
@@ -74,6 +81,7 @@ declare namespace collector {
     author: string;
     written_ms: number;
     is_for_class: boolean;
+    is_standing: boolean;
   }
   interface DiskSpace {
     folder: string;
@@ -117,6 +125,12 @@ declare namespace collector {
     feed: string;
     peer_address: string;
     client_address: string;
+    unconfirmed_end_of_support: string;
+  }
+  interface ExploitedFamily {
+    name: string;
+    count: number;
+    examples: FindingVulnerability[];
   }
   interface Fact {
     name: string;
@@ -176,6 +190,9 @@ declare namespace collector {
     since_ms: number;
     accepted_until_ms: number;
     occurrences: Occurrence[];
+    opened_ms: number;
+    assignment: Assignment | null;
+    exploited_family: ExploitedFamily | null;
   }
   interface FindingAdvisory {
     id: string;
@@ -212,6 +229,8 @@ declare namespace collector {
     missing_sources: string[];
     stale_sources: string[];
     unknown_system_devices: number | null;
+    unchecked_system_devices: number | null;
+    asked_devices: number | null;
   }
   interface FindingVulnerability {
     id: string;
@@ -365,6 +384,10 @@ declare namespace collector {
     summary: IndicatorSummary | null;
     warnings: string[];
   }
+  interface ListedProduct {
+    vendor: string;
+    name: string;
+  }
   interface ObservedCertificate {
     certificate: CertificateSeen | null;
     source: string;
@@ -436,6 +459,8 @@ declare namespace collector {
     stated_version: string;
     evidence: Evidence | null;
     match_digest: string;
+    released_match_digest: string;
+    products: ListedProduct[];
   }
   interface PatchStatus {
     state: string;

@@ -3332,6 +3332,49 @@ pub struct Finding {
     /// of the devices that the request selects.
     #[prost(message, repeated, tag = "16")]
     pub occurrences: ::prost::alloc::vec::Vec<Occurrence>,
+    /// When it last opened on one of the devices on which it is open; or 0.
+    #[prost(uint64, tag = "17")]
+    pub opened_ms: u64,
+    /// Who works on it, if it was ever assigned.
+    #[prost(message, optional, tag = "18")]
+    pub assignment: ::core::option::Option<Assignment>,
+    /// Only with `end-of-support` of an operating system whose family CISA's KEV catalog lists.
+    #[prost(message, optional, tag = "19")]
+    pub exploited_family: ::core::option::Option<ExploitedFamily>,
+}
+/// Who works on a finding, and by when.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Assignment {
+    /// A person or a team; empty for nobody.
+    #[prost(string, tag = "1")]
+    pub assignee: ::prost::alloc::string::String,
+    /// `YYYY-MM-DD`, or empty.
+    #[prost(string, tag = "2")]
+    pub due: ::prost::alloc::string::String,
+    /// The operator who wrote it.
+    #[prost(string, tag = "3")]
+    pub author: ::prost::alloc::string::String,
+    /// When.
+    #[prost(uint64, tag = "4")]
+    pub written_ms: u64,
+    /// Of its document; 0 if it is that of a CVE record which this finding's advisory has replaced.
+    #[prost(uint64, tag = "5")]
+    pub revision: u64,
+}
+/// What the KEV catalog lists for a family of operating systems. It names no releases.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ExploitedFamily {
+    /// Such as `Windows`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// How many vulnerabilities it lists.
+    #[prost(uint64, tag = "2")]
+    pub count: u64,
+    /// The most dangerous of them; at most 10.
+    #[prost(message, repeated, tag = "3")]
+    pub examples: ::prost::alloc::vec::Vec<FindingVulnerability>,
 }
 /// The advisory of a finding.
 #[derive(serde::Serialize)]
@@ -3391,7 +3434,7 @@ pub struct FindingVulnerability {
 }
 /// A finding on one device.
 #[derive(serde::Serialize)]
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Occurrence {
     /// The device id; for a host that is not enrolled, `?` and its address.
     #[prost(string, tag = "1")]
@@ -3476,6 +3519,23 @@ pub struct Occurrence {
     /// version. The answer `another_product` is bound to it.
     #[prost(string, tag = "26")]
     pub match_digest: ::prost::alloc::string::String,
+    /// With a question about a CVE record: that digest as 0.4.0 made it, to which its answers are bound.
+    #[prost(string, tag = "27")]
+    pub released_match_digest: ::prost::alloc::string::String,
+    /// With a question: the products of the advisory that raise it. Empty if something else does.
+    #[prost(message, repeated, tag = "28")]
+    pub products: ::prost::alloc::vec::Vec<ListedProduct>,
+}
+/// A product as an advisory names it.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListedProduct {
+    /// Its vendor, or empty.
+    #[prost(string, tag = "1")]
+    pub vendor: ::prost::alloc::string::String,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
 }
 /// What a rule has seen on one device or host. Each rule sets only the fields that concern it.
 #[derive(serde::Serialize)]
@@ -3515,6 +3575,9 @@ pub struct Evidence {
     /// With `open_port`: the IP address that has connected to it without a route.
     #[prost(string, tag = "11")]
     pub client_address: ::prost::alloc::string::String,
+    /// The device's own end of support, which is later than its model's and which nobody has confirmed.
+    #[prost(string, tag = "12")]
+    pub unconfirmed_end_of_support: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]
@@ -3544,6 +3607,9 @@ pub struct DecisionInForce {
     /// Whether it is for the device's model or class, and so for later devices too.
     #[prost(bool, tag = "8")]
     pub is_for_class: bool,
+    /// Whether it is a standing answer, which is about a product and not about one advisory.
+    #[prost(bool, tag = "9")]
+    pub is_standing: bool,
 }
 /// The state of the fix on one device.
 #[derive(serde::Serialize)]
@@ -3663,6 +3729,13 @@ pub struct FindingTotals {
     /// Devices whose operating system is missing, unknown or unclear. Earlier versions do not count.
     #[prost(uint64, optional, tag = "16")]
     pub unknown_system_devices: ::core::option::Option<u64>,
+    /// Devices whose operating system is known, and was not compared with known exploited
+    /// vulnerabilities: it is supported, or no catalog lists its family. Earlier versions do not count.
+    #[prost(uint64, optional, tag = "17")]
+    pub unchecked_system_devices: ::core::option::Option<u64>,
+    /// Devices with an open question about an advisory, affected ones too. Earlier versions do not count.
+    #[prost(uint64, optional, tag = "18")]
+    pub asked_devices: ::core::option::Option<u64>,
 }
 /// One step in the history of a finding on one device.
 #[derive(serde::Serialize)]

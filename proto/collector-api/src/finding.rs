@@ -7,7 +7,8 @@ use crate::v1::{Finding, FindingAdvisory, FindingChange, Occurrence};
 
 /// The rule for devices that an advisory affects. Its subject is the advisory's id.
 pub const ADVISORY: &str = "advisory";
-/// The rule for devices of one model and version that an advisory may affect.
+/// The rule for devices that an advisory may affect. Its subject is the advisory's id; up to 0.4.0
+/// a model and a version followed.
 pub const QUESTION: &str = "advisory-question";
 
 /// The subject of the rule `indicator` is the indicator's value, after this if the address is the

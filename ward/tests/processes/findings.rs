@@ -34,7 +34,7 @@ pub(crate) fn write_advisory(folder: &Path, id: &str, model: &str, cve: &str, sc
 }
 
 /// F-1 concerns pump-1 and pump-2, F-2 mon-1; F-3 is a question about mon-2.
-fn hospital() -> Stack {
+pub(crate) fn hospital() -> Stack {
     let stack = Stack::up(&["--nodes", "1"]);
     stack.wait_for_collector();
     for (id, model, version) in [
@@ -61,14 +61,14 @@ fn hospital() -> Stack {
     stack
 }
 
-fn enroll(stack: &Stack, id: &str, model: &str, version: &str) {
+pub(crate) fn enroll(stack: &Stack, id: &str, model: &str, version: &str) {
     let line =
         format!("device enroll {id} --vendor Norvane --model {model} --software-version {version}");
     json_of(stack, &line);
 }
 
 /// `F-1 pump-1 open`, for each finding and device.
-fn states(stack: &Stack) -> Vec<String> {
+pub(crate) fn states(stack: &Stack) -> Vec<String> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let listed = json_of(stack, "finding list --all --with-devices");
     let mut states = Vec::new();

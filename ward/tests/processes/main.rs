@@ -44,6 +44,7 @@ mod devices;
 mod faults;
 mod feeds;
 mod findings;
+mod findings_queue;
 mod firmware;
 mod flow_policies;
 mod followed_logs;

@@ -6,7 +6,15 @@ const REQUEST_MS_MAX = 30_000;
 
 /** For the requests that make many changes, or wait for gateways. */
 const LONG_REQUEST_MS_MAX = 600_000;
-const LONG_REQUESTS = ["import", "decide-several", "routes"];
+const LONG_REQUESTS = [
+  "import",
+  "import-models",
+  "decide",
+  "decide-several",
+  "edit-several",
+  "feed",
+  "routes",
+];
 
 /** The reason with which the console answers a request without a valid session. */
 export const NO_SESSION = "TOKEN_INVALID";

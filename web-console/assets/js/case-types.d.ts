@@ -42,3 +42,11 @@ type Proposal = Record<"devices" | "notices" | "services" | "warnings", string[]
   };
 type Ordered = Record<"device" | "progress" | "detail", string>;
 type Contained = Proposal & { orders: Ordered[]; elapsed_ms: number };
+
+type Released = Record<"observed" | "ended" | "warnings", string[]> &
+  Record<"held" | "left_out", Record<string, string>> & { unrecorded: string | null };
+
+interface Closed {
+  warnings: string[];
+  orders: Record<"remaining" | "failed", Record<string, string>> | null;
+}

@@ -2,6 +2,7 @@
 
 import { ApiError, get } from "./api.js";
 import { containCase, openingWarnings, record } from "./case-changes.js";
+import { closeCase, releaseCase } from "./case-endings.js";
 import { caseState, due } from "./cases.js";
 import { h, onAction, update } from "./dom.js";
 import { count, dateTime, sentence } from "./format.js";
@@ -66,6 +67,8 @@ export function casePage(id, refresh) {
     take: (role) =>
       record(id, { title: `Take the role ${role}`, change: { action: "take", role } }, saved),
     contain: () => containCase(id, (notes) => (result.replaceChildren(...notes), done())),
+    release: () => releaseCase(id, done),
+    close: () => closeCase(id, done),
   });
   const show = (/** @type {CaseData} */ data, isLive = true) => {
     if (!shown) readTimeline();
@@ -111,13 +114,13 @@ function heading(data) {
     h("div", { class: "title" }, title, caseState(data)),
     h("p", { class: "parts" }, parts),
   ];
-  const contain = data.buttons.contain && !data.closed_ms && button("Contain…", "contain");
-  const right = h(
-    "div",
-    { class: "buttons" },
-    data.buttons.decide && button("Note…", "note"),
-    contain,
-  );
+  const { buttons, closed_ms: closedMs } = data;
+  const changes = !closedMs && [
+    buttons.contain && button("Contain…", "contain"),
+    buttons.release && button("Release…", "release"),
+    buttons.decide && button("Close…", "close"),
+  ];
+  const right = h("div", { class: "buttons" }, buttons.decide && button("Note…", "note"), changes);
   return h("header", { class: "heading" }, h("div", {}, left), right);
 }
 

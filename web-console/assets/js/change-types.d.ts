@@ -67,3 +67,21 @@ interface ShownApproval extends ListedApproval {
   bound_operator: string | null;
   digest: string;
 }
+
+interface ListedModel {
+  profile: Partial<Record<Field, string>>;
+  revision: number;
+  devices: number;
+}
+
+interface ModelsData extends Rows<ListedModel> {
+  status: Status;
+  buttons: Buttons;
+}
+
+interface ImportedModels {
+  changed: unknown[];
+  replaced: { model: string; field: Field; before: string; after: string }[];
+  account: string[];
+  digest: string;
+}

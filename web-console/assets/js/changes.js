@@ -1,9 +1,8 @@
 // The dialogs that contain, release and edit a device, and that name and describe its model.
 
-import { DEVICE_FIELDS } from "./device-fields.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
-import { choice, setShown, textField } from "./fields.js";
+import { choice, modelFields, setShown, textField } from "./fields.js";
 import { count } from "./format.js";
 import { FIELDS, entries, icon, note, withCode } from "./labels.js";
 
@@ -181,13 +180,7 @@ export function describeModel({ id, what, profile, revisions }, done) {
     }),
     done: () => done("The model is saved."),
   });
-  const fields = DEVICE_FIELDS.filter((field) => field.is_of_model);
-  const scope = "This is for all devices of the model, and for later ones.";
-  dialog.fields.append(
-    h("p", {}, `${scope} What is declared of a single device comes first.`),
-    ...fields.map(({ name, label }) => textField(name, label, profile?.[name] ?? "")),
-    h("p", {}, "Put commas between names and order numbers. Write a day as YYYY-MM-DD."),
-  );
+  dialog.fields.append(...modelFields(profile));
   dialog.fields.querySelector("input")?.focus();
 }
 

@@ -24,6 +24,14 @@ import { load, store } from "./storage.js";
  * @property {boolean} [sorts] Whether the console sorts by its name.
  */
 
+/** What the findings say about the support of a device's system or model. */
+/** @type {Record<string, import("./labels.js").Label>} */
+export const SUPPORT = {
+  ended: ["Ended", "alert", "bad"],
+  ending: ["Ends within a year", "alert", "warn"],
+  unclear: ["Unclear", "question", "warn"],
+};
+
 /** @type {Record<string, Column>} */
 export const COLUMNS = {
   id: { title: "Device", sorts: true, cell: (row) => deviceLink(row.id) },
@@ -47,6 +55,8 @@ export const COLUMNS = {
   asset_number: declared("asset_number"),
   software_version: { ...declared("software_version"), title: "Version, declared" },
   observed_version: { title: "Version, observed", cell: (row) => row.observed_version },
+  operating_system: { title: FIELDS.operating_system, cell: system },
+  support: { title: "Support", cell: support },
   mac: { ...declared("mac"), title: "MAC, declared" },
   observed_mac: { title: "MAC, observed", cell: (row) => row.observed?.mac || row.hosts[0]?.mac },
 };
@@ -120,4 +130,15 @@ function protection(row) {
 function volume(row) {
   const sum = row.peers.reduce((all, peer) => all + (peer.conversation?.bytes_24h ?? 0), 0);
   return sum ? bytes(sum) : "";
+}
+
+/** @param {Row} row */
+function system({ declared: own, profile }) {
+  return own.operating_system || profile?.operating_system;
+}
+
+/** @param {RatedRow} row */
+function support(row) {
+  const label = row.support && SUPPORT[row.support];
+  return label && marked(label);
 }

@@ -1,144 +1,96 @@
-// The dialog that makes the same decision about several findings of the list.
+// The dialog that makes the same decision about the selected findings of the list.
 
 import { get } from "./api.js";
-import { actionOf, decisionFields, productLines } from "./decisions.js";
-import { ChangeDialog, dialogButton } from "./dialog.js";
+import { ACTIONS, actionOf, decisionFields, fits } from "./decisions.js";
+import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice } from "./fields.js";
-import { count, sentence } from "./format.js";
+import { count, number } from "./format.js";
 import { note } from "./labels.js";
-import { pageQuery } from "./lists.js";
-import { QUESTION, findingTitle, rating } from "./ratings.js";
+import { productsOf } from "./scope.js";
+import { selectedList, severalResult } from "./several.js";
 
-const ACTIONS = {
-  accepted: "Accept the risk",
-  not_affected: "Not affected",
-  another_product: "Another product",
-};
-
-/** To what else the answer to a question applies. */
-/** @type {Record<string, string>} */
-const ALSO = {
-  not_affected: ", and to later devices of the same model and version",
-  another_product: ", and to all devices of the same model, in any version",
-};
+const OFFERED = ["affected", "not_affected", "another_product", "not_ours", "accepted"];
 
 /**
- * @param {URLSearchParams} parameters Of the list.
- * @param {() => Promise<void>} refresh
+ * @param {number[]} numbers
+ * @param {() => Promise<void>} done
  */
-export function decideSeveralButton(parameters, refresh) {
-  return dialogButton("decide", "Decide about several…", () => open(parameters, refresh));
-}
-
-/**
- * @param {URLSearchParams} parameters
- * @param {() => Promise<void>} refresh
- */
-async function open(parameters, refresh) {
-  /** The ticked findings as they were read, once they are. */
-  /** @type {Map<number, Promise<FindingData>>} */
-  const ticked = new Map();
-  /** @type {FindingData[]} */
-  let shown = [];
-  const [products, fields] = [h("div"), h("div", { class: "fields" })];
+export async function decideSeveral(numbers, done) {
+  /** Those that the chosen action fits. */
+  /** @type {SelectedFinding[]} */
+  let decided = [];
+  const subject = numbers.length === 1 ? `F-${numbers[0]}` : count(numbers.length, "finding");
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
     id: "",
     path: "decide-several",
-    title: "Decide about several findings",
+    title: `Decide about ${subject}`,
     verb: "Save",
     change(values) {
       const typed = Object.fromEntries([...values].map(([name, it]) => [name, String(it)]));
-      const findings = shown.map((it) => [it.finding.number, it.seen]);
-      return { findings, action: actionOf(typed.outcome ?? "", typed) };
+      const findings = decided.map((it) => [it.finding.number, it.seen]);
+      return { decide: { findings, action: actionOf(typed.outcome ?? "", typed) } };
     },
     async done(refused) {
-      await refresh();
-      dialog.finish(result(shown.length, refused));
+      await done();
+      const isSimple = refused.length === 0 && numbers.length === 1;
+      if (!isSimple) dialog.finish(severalResult(decided.length, refused));
     },
   });
-  /** @type {FindingsData | null} */
-  const list = await dialog.load(get("findings", pageQuery(parameters, false)));
-  if (!list) return;
-  async function showProducts() {
-    const loaded = await dialog.load(Promise.all(ticked.values()));
-    if (!loaded) return;
-    shown = loaded;
-    dialog.submit.disabled = shown.length === 0;
-    const action = String(dialog.values().get("outcome"));
-    update(products, ...shown.map((data) => appliesTo(action, data)));
-  }
-  const undecided = list.rows.filter((it) => it.open_devices + it.accepted_devices > 0);
-  const boxes = undecided.map((it) => {
-    const { number, device_ids: ids } = it;
-    const devices = count(it.open_devices + it.accepted_devices, "device");
-    const more = it.open_devices + it.accepted_devices > ids.length ? ", …" : "";
-    const where = h("small", {}, ` ${devices}`, ids.length > 0 && `: ${ids.join(", ")}${more}`);
-    const about = h("span", { class: "advice" }, rating(it), where);
-    const box = choice({ type: "checkbox" }, h("span", {}, findingTitle(it), about));
-    box.addEventListener("change", () => {
-      if (!ticked.delete(number)) ticked.set(number, get("finding", { id: `F-${number}` }));
-      showProducts();
-    });
-    return box;
+
+  /** @type {SelectedFinding[] | null} */
+  const all = await dialog.load(get("selection", { numbers: numbers.join() }));
+  if (!all) return;
+
+  const [fields, effect] = [h("div", { class: "fields" }), h("div", { class: "fields" })];
+  const actions = OFFERED.filter((action) => all.some((it) => fits(action, it)));
+  const outcomes = outcomeField(actions, fields, (action) => {
+    decided = all.filter((it) => fits(action, it));
+    dialog.submit.disabled = decided.length === 0;
+    update(effect, appliesTo(action, decided, all.length));
   });
-  const outcomes = outcomeField(fields, showProducts);
-  const legend = h("legend", {}, boxes.length ? "Findings on this page" : "No finding is open");
-  dialog.fields.append(h("fieldset", {}, legend, boxes), outcomes, products, fields);
   dialog.submit.disabled = true;
-  dialog.fields.querySelector("input")?.focus();
+  dialog.fields.append(outcomes, fields, effect);
+  update(effect, appliesTo("", all, all.length));
+  outcomes.querySelector("input")?.focus();
 }
 
 /**
- * Fills `fields` with those of the chosen outcome, and retains what was typed.
+ * None is chosen at first. Fills `fields` with those of the chosen one, and retains what was typed.
+ * @param {string[]} actions
  * @param {HTMLElement} fields
- * @param {() => unknown} onChange
+ * @param {(action: string) => void} onChange
  */
-function outcomeField(fields, onChange) {
+function outcomeField(actions, fields, onChange) {
   /** @type {Record<string, string>} */
   const typed = {};
-  const show = (/** @type {string} */ action) => {
-    for (const input of fields.querySelectorAll("input")) typed[input.name] = input.value;
-    fields.replaceChildren(...decisionFields(action, typed));
-  };
-  const radios = Object.entries(ACTIONS).map(([value, label], index) => {
-    const radio = choice({ type: "radio", name: "outcome", value, checked: index === 0 }, label);
+  const radios = actions.map((value) => {
+    const [label, effect] = ACTIONS[value] ?? [value, ""];
+    const text = h("span", {}, label, h("small", { class: "advice" }, effect));
+    const radio = choice({ type: "radio", name: "outcome", value }, text);
     radio.addEventListener("change", () => {
-      show(value);
-      onChange();
+      for (const input of fields.querySelectorAll("input")) typed[input.name] = input.value;
+      fields.replaceChildren(...decisionFields(value, typed));
+      onChange(value);
     });
     return radio;
   });
-  show("accepted");
   return h("fieldset", {}, h("legend", {}, "Decision"), radios);
 }
 
 /**
  * @param {string} action
- * @param {FindingData} data
+ * @param {SelectedFinding[]} findings
+ * @param {number} selected
  */
-function appliesTo(action, data) {
-  const { number, rule } = data.finding;
-  if (action === "another_product" && rule !== QUESTION) {
-    return [note("warn", `F-${number} is no question, so it cannot get this answer.`)];
-  }
-  const later = rule === QUESTION ? (ALSO[action] ?? "") : "";
-  const lines = productLines({ action, data, selected: [] }, "finding");
-  const text = `For F-${number} it applies to these${later}:`;
-  return [h("p", {}, text), h("ul", { class: "products" }, lines)];
-}
-
-/**
- * @param {number} total
- * @param {{number: number, reason: string, message: string}[]} refused
- */
-function result(total, refused) {
-  const lines = refused.map(({ number, reason, message }) =>
-    reason === "APPROVAL_REQUIRED"
-      ? note("info", `F-${number} waits for a second operator; complete it on the page System.`)
-      : note("bad", `F-${number}: ${sentence(message)}`),
-  );
-  const recorded = `Recorded for ${total - refused.length} of ${count(total, "finding")}.`;
-  return [h("p", {}, recorded), ...lines];
+function appliesTo(action, findings, selected) {
+  const detail = (/** @type {SelectedFinding} */ it) => {
+    const own = productsOf(action, it).map(({ text }) => text);
+    const theirs = it.products.length > 0 && `The advisory lists: ${it.products.join("; ")}.`;
+    return [`${own.join("; ")}. `, theirs];
+  };
+  const others = selected - findings.length;
+  const text = `This does not fit ${number(others)} of the selected, which stay as they are.`;
+  return [others > 0 && note("warn", text), selectedList(findings, detail)];
 }

@@ -2,15 +2,16 @@
 // and the console refuses the decision if they have changed since.
 
 import { ChangeDialog } from "./dialog.js";
-import { h, update } from "./dom.js";
+import { h } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
-import { DAY_MS, count, date, number, sentence } from "./format.js";
+import { DAY_MS, count, date, sentence } from "./format.js";
 import { note } from "./labels.js";
-import { PATCH_STATES, QUESTION, modelOf } from "./ratings.js";
+import { PATCH_STATES, QUESTION } from "./ratings.js";
+import { scopeFields, scopeOf, targets } from "./scope.js";
 
 /**
  * @typedef {object} Draft
- * @property {string} action An outcome, or `patch`.
+ * @property {string} action A key of `ACTIONS`.
  * @property {FindingData} data
  * @property {Occurrence[]} selected
  * @property {Record<string, string>} [values] What was entered before.
@@ -22,12 +23,24 @@ export const waitingDecisions = new Map();
 
 /** The label of each action, and its effect. */
 /** @type {Record<string, [label: string, effect: string]>} */
-const ACTIONS = {
+export const ACTIONS = {
+  declare: ["Answer", "It is declared of the model, or of a device that has a value of its own."],
+  confirm_ends: [
+    "Confirm later support",
+    "These devices have a later end of support than their model. Confirm it only if a contract " +
+      "or the maker says so.",
+  ],
   affected: ["Affected", "The question becomes a finding of this advisory."],
   not_affected: ["Not affected", "It opens again on a device whose version changes."],
   another_product: [
     "Another product",
-    "It holds for all versions, and opens again when the model or the advisory changes.",
+    "This advisory is about something else. That holds for all versions, until the model's names " +
+      "or the advisory's products or description change.",
+  ],
+  not_ours: [
+    "Not ours",
+    "We have none of the products that it lists, so later advisories about them ask nothing " +
+      "either. A model that is added later is asked about again.",
   ],
   accepted: ["Accept", "It opens again after the last day, or on a device whose version changes."],
   patch: [
@@ -39,27 +52,47 @@ const ACTIONS = {
 };
 
 const ACCEPTANCE_DAYS = 90;
-const PRODUCTS_SHOWN = 6;
+const REASONS_SHOWN = 6;
+
+/** The label of the answer, by the rules that ask for a fact of the inventory. */
+/** @type {Record<string, string>} */
+export const ASKED_FACTS = {
+  "unclear-system": "Operating system, with edition and release",
+  "unnamed-model": "Name under which the product is sold",
+};
 
 /**
  * What this identity can do with the finding now, with the labels.
  * @param {FindingData} data
  * @returns {[action: string, label: string][]}
  */
-export function offeredActions({ finding, groups, buttons }) {
-  if (!buttons.decide) return [];
-  /** @type {Record<string, boolean>} */
-  const isOffered = {
-    affected: finding.rule === QUESTION,
-    not_affected: !!finding.advisory && finding.state !== "not_affected",
-    another_product: finding.rule === QUESTION && finding.state !== "not_affected",
-    accepted: true,
-    patch: finding.rule === "advisory",
-    withdrawn: true,
+export function offeredActions(data) {
+  const isAllowed = (/** @type {string} */ action) => {
+    if (action === "confirm_ends") return data.buttons.edit && data.unconfirmed_ends > 0;
+    return action === "declare" ? data.buttons.edit : data.buttons.decide;
   };
   return Object.entries(ACTIONS)
-    .filter(([action]) => isOffered[action] && targets(action, groups).length > 0)
+    .filter(([action]) => isAllowed(action) && fits(action, data))
     .map(([action, [label]]) => [action, label]);
+}
+
+/**
+ * Whether an action is possible for a finding, for somebody who has the role.
+ * @param {string} action
+ * @param {SelectedFinding} data
+ */
+export function fits(action, data) {
+  const { rule, state, advisory } = data.finding;
+  /** @type {Record<string, boolean>} */
+  const conditions = {
+    declare: Object.hasOwn(ASKED_FACTS, rule),
+    affected: rule === QUESTION,
+    not_affected: !!advisory && state !== "not_affected",
+    another_product: rule === QUESTION && state !== "not_affected",
+    not_ours: rule === QUESTION && data.products.length > 0,
+    patch: rule === "advisory",
+  };
+  return (conditions[action] ?? true) && targets(action, data).length > 0;
 }
 
 /**
@@ -79,7 +112,7 @@ export function openDecision(draft, done) {
     verb: action === "accepted" || action === "withdrawn" ? `${label} ${id}` : "Save",
     change(form) {
       sent = Object.fromEntries([...form].map(([name, value]) => [name, String(value)]));
-      return { scope: scopeOf(draft, sent.scope), action: actionOf(action, sent) };
+      return { scope: scopeOf(draft, sent), action: actionOf(action, sent) };
     },
     /** @param {collector.Occurrence[] | null} affected */
     async done(affected) {
@@ -91,13 +124,9 @@ export function openDecision(draft, done) {
       waitingDecisions.set(data.finding.number, { draft: { ...draft, values: sent }, message });
     },
   });
-  const products = h("ul", { class: "products", "aria-label": "It applies to" });
-  const scopes = scopeField(draft);
-  const fields = action === "patch" ? patchFields(values) : decisionFields(action, values);
-  dialog.fields.append(h("p", {}, effect), scopes, products, ...fields);
-  const showProducts = () => update(products, productLines(draft, dialog.values().get("scope")));
-  scopes.addEventListener("change", showProducts);
-  showProducts();
+  const fields = fieldsOf(action, data, values);
+  const listed = action === "not_ours" && h("b", {}, ` It lists: ${data.products.join("; ")}.`);
+  dialog.fields.append(h("p", {}, effect, listed), ...scopeFields(draft), ...fields);
   fields[0]?.querySelector("input")?.focus();
 }
 
@@ -116,69 +145,21 @@ function stillAffected(id, devices) {
   const reasons = [...new Set(devices.map(reason))];
   const where = count(devices.length, "device");
   const text = `The version is recorded, but ${id} stays open on ${where}`;
-  return note("warn", `${text}. ${reasons.slice(0, PRODUCTS_SHOWN).join(" ")}`);
+  return note("warn", `${text}. ${reasons.slice(0, REASONS_SHOWN).join(" ")}`);
 }
 
 /**
- * The devices that an action applies to when none is selected, as `findings::decide` chooses them.
  * @param {string} action
- * @param {DeviceGroup[]} groups
+ * @param {FindingData} data
+ * @param {Record<string, string>} values
  */
-function targets(action, groups) {
-  const having = (/** @type {FindingState[]} */ ...states) =>
-    groups.filter((it) => states.includes(it.state));
-  if (action === "withdrawn") return groups.filter((it) => it.has_decision);
-  if (action === "patch") return having("open", "accepted");
-  if (action !== "accepted") return groups;
-  return having("open").length > 0 ? having("open") : having("accepted");
-}
+function fieldsOf(action, { finding }, values) {
+  if (action === "patch") return patchFields(values);
+  if (action === "confirm_ends") return [];
+  if (action !== "declare") return decisionFields(action, values);
 
-/** @param {Draft} draft */
-function scopeField({ action, data, selected, values }) {
-  const all = targets(action, data.groups).reduce((sum, it) => sum + it.count, 0);
-  const devices = count(all, "device");
-  const isAnswer = data.finding.rule === QUESTION && action.endsWith("affected");
-  const isForAllVersions = action === "another_product";
-  const isForModel = isForAllVersions || (isAnswer && data.groups.every((it) => it.version));
-  const others = isForAllVersions ? "all of this model" : "later ones of this model and version";
-  const scopes = [
-    ["devices", selected.length > 0 && `The selected: ${count(selected.length, "device")}`],
-    ["finding", isForModel ? `${devices}, and ${others}` : devices],
-    [
-      "class",
-      action !== "patch" &&
-        !isForModel &&
-        `${devices}, and all of their class with these versions, later ones too`,
-    ],
-  ].filter(([, text]) => text);
-  const chosen = values?.scope ?? scopes[0]?.[0];
-  const radios = scopes.map(([value, text]) =>
-    choice({ type: "radio", name: "scope", value, checked: value === chosen }, text),
-  );
-  return h("fieldset", {}, h("legend", {}, "For"), radios);
-}
-
-/**
- * @param {Draft} draft
- * @param {FormDataEntryValue | null} scope
- */
-export function productLines({ action, data, selected }, scope) {
-  const all =
-    scope === "devices"
-      ? selected.map((it) => ({ ...it, count: 1 }))
-      : targets(action, data.groups);
-  /** @type {Map<string, number>} */
-  const counts = new Map();
-  for (const it of all) {
-    const name = `${modelOf(it) || "unknown model"}, version ${it.version || "unknown"}`;
-    counts.set(name, (counts.get(name) ?? 0) + it.count);
-  }
-  const lines = [...counts].map(([name, value]) => h("li", {}, `${number(value)} × ${name}`));
-  const more = lines.splice(PRODUCTS_SHOWN).length;
-  return [
-    ...lines,
-    more > 0 && h("li", {}, `and ${number(more)} more, as in the table of devices`),
-  ];
+  const label = ASKED_FACTS[finding.rule] ?? "Answer";
+  return [textField("value", label, values.value ?? "", { required: true })];
 }
 
 /**
@@ -217,20 +198,14 @@ function patchFields({ state = "planned", due = "", work_order: order = "", note
 }
 
 /**
- * @param {Draft} draft
- * @param {string | undefined} scope
- */
-function scopeOf({ data, selected }, scope) {
-  if (scope === "devices") return { devices: selected.map((it) => [it.device_id, it.seen]) };
-  return scope === "class" ? { class: data.seen } : { finding: data.seen };
-}
-
-/**
  * @param {string} action
  * @param {Record<string, string>} values
  */
 export function actionOf(action, values) {
   const { reason, owner = "", until, state, due, work_order, note, version } = values;
+  if (action === "declare") return { declare: { value: values.value } };
+  if (action === "confirm_ends") return { confirm_ends: {} };
+  if (action === "not_ours") return { not_ours: { reason } };
   if (action === "patch" && state === "installed") return { install: { version, work_order } };
   if (action === "patch") {
     return { patch: { state, due: state === "planned" ? due : "", work_order, note } };

@@ -1,10 +1,12 @@
 // The table of devices. The console searches, filters, sorts and pages; the address has the choice.
 
-import { ApiError, download, get } from "./api.js";
-import { COLUMNS, chooseColumn, chosenColumns } from "./columns.js";
+import { get } from "./api.js";
+import { COLUMNS, SUPPORT, chooseColumn, chosenColumns } from "./columns.js";
+import { DeviceSelection } from "./device-selection.js";
 import { deviceListButtons } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
-import { date, number, sentence } from "./format.js";
+import { exportCsv } from "./files.js";
+import { number } from "./format.js";
 import { ATTENTION, PROTECTIONS, STATES, entries, reason } from "./labels.js";
 import { PAGE_ROWS, PRINTED_ROWS, changer, noDevices, pager, searchField } from "./lists.js";
 import { RATINGS } from "./ratings.js";
@@ -16,6 +18,8 @@ const FILTERS = {
   area: "Location",
   kind: "Kind",
   criticality: "Criticality",
+  operating_system: "System",
+  support: "Support",
   gateway: "Gateway",
   peer: "Server",
   protocol: "Protocol",
@@ -33,7 +37,13 @@ const FINDINGS = {
 
 /** The labels of the filters whose values are fixed. */
 /** @type {Record<string, Record<string, import("./labels.js").Label>>} */
-const FIXED = { state: STATES, finding: FINDINGS, protection: PROTECTIONS, attention: ATTENTION };
+const FIXED = {
+  state: STATES,
+  finding: FINDINGS,
+  support: SUPPORT,
+  protection: PROTECTIONS,
+  attention: ATTENTION,
+};
 
 /** The value of the option that does not filter; the empty text selects devices without a value. */
 const ANY = "\n";
@@ -65,12 +75,18 @@ export function devicesPage(parameters, refresh) {
   );
   const element = h("div", { class: "devices" }, toolbar, filters, problem, results);
   const change = changer("devices", parameters, refresh);
+  const first = (/** @type {number} */ rows) => get("devices", selection(parameters, rows));
+  const selected = new DeviceSelection(results, problem, first, refresh);
+  const changeFilter = (/** @type {Record<string, string | null>} */ changes) => {
+    selected.clear();
+    change(changes);
+  };
   let limit = PAGE_ROWS;
 
-  search.addEventListener("input", () => change({ search: search.value || null }));
+  search.addEventListener("input", () => changeFilter({ search: search.value || null }));
   filters.addEventListener("change", ({ target }) => {
     if (!(target instanceof HTMLSelectElement)) return;
-    change({ [target.name]: target.value === ANY ? null : target.value });
+    changeFilter({ [target.name]: target.value === ANY ? null : target.value });
   });
   onAction(element, {
     sort(sort) {
@@ -82,16 +98,11 @@ export function devicesPage(parameters, refresh) {
       for (const select of filters.querySelectorAll("select")) select.value = ANY;
       search.value = "";
       search.focus();
-      change(Object.fromEntries(["search", ...Object.keys(FILTERS)].map((name) => [name, null])));
+      changeFilter(
+        Object.fromEntries(["search", ...Object.keys(FILTERS)].map((name) => [name, null])),
+      );
     },
-    csv() {
-      problem.textContent = "";
-      download(
-        "devices.csv",
-        selection(parameters, 0),
-        `ward-devices-${date(Date.now())}.csv`,
-      ).catch((error) => (problem.textContent = sentence(ApiError.from(error).message)));
-    },
+    csv: () => exportCsv("devices", selection(parameters, 0), problem),
   });
   return {
     title: "Devices",
@@ -102,7 +113,8 @@ export function devicesPage(parameters, refresh) {
       const isAll = data.matching === data.total;
       update(summary, `${isAll ? "" : `${number(data.matching)} of `}${number(data.total)}`);
       update(filters, filterControls(parameters, data.filter_values));
-      update(results, table(parameters, data), pager(data));
+      update(results, selected.bar(data), table(parameters, data, selected), pager(data));
+      selected.showTicks();
     },
   };
 }
@@ -117,7 +129,15 @@ function sortOf(parameters) {
  * @param {number} limit
  */
 function selection(parameters, limit) {
-  const { area, finding, state, offset, search = "", ...others } = Object.fromEntries(parameters);
+  const {
+    area,
+    finding,
+    support,
+    state,
+    offset,
+    search = "",
+    ...others
+  } = Object.fromEntries(parameters);
   const sortsByFinding = sortOf(parameters) === "finding";
   const query = {
     ...others,
@@ -127,7 +147,15 @@ function selection(parameters, limit) {
     reverse: parameters.has("reverse"),
   };
   const first = limit === PAGE_ROWS ? Math.max(0, Math.floor(Number(offset)) || 0) : 0;
-  const all = { query, area, finding, sorts_by_finding: sortsByFinding, offset: first, limit };
+  const all = {
+    query,
+    area,
+    finding,
+    support,
+    sorts_by_finding: sortsByFinding,
+    offset: first,
+    limit,
+  };
   return new URLSearchParams({ selection: JSON.stringify(all) });
 }
 
@@ -174,8 +202,9 @@ function columnChooser(refresh) {
 /**
  * @param {URLSearchParams} parameters
  * @param {TableData} data
+ * @param {DeviceSelection} selected
  */
-function table(parameters, { rows, total, status, has_findings: hasFindings }) {
+function table(parameters, { rows, total, status, has_findings: hasFindings }, selected) {
   if (rows.length === 0) {
     const text = "No device matches. Type less, or clear the filters.";
     return total ? h("p", { class: "empty" }, text) : noDevices();
@@ -192,7 +221,12 @@ function table(parameters, { rows, total, status, has_findings: hasFindings }) {
       const content = cell(row, status.now_ms, hasFindings);
       const title = typeof content === "string" && content.length > 20 && content;
       const isId = name === "id";
-      return h(isId ? "th" : "td", { scope: isId && "row", title }, content);
+      return h(
+        isId ? "th" : "td",
+        { scope: isId && "row", title },
+        isId && selected.box(row),
+        content,
+      );
     });
     const why = reason(row);
     const colspan = Math.max(1, columns.length - 1);

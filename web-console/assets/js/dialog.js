@@ -23,7 +23,7 @@ export class ChangeDialog {
   /**
    * Opens it.
    * @param {object} options
-   * @param {string} options.id The device, finding or case.
+   * @param {string | ((values: FormData) => string)} options.id The device, finding, case or feed.
    * @param {string} [options.path] The request.
    * @param {string} options.title
    * @param {string} options.verb On the button.
@@ -34,7 +34,7 @@ export class ChangeDialog {
    *   stored now, and returns what to say about it.
    */
   constructor({ id, path = "change", title, verb, change, done, waiting, conflict }) {
-    this.#id = id;
+    this.#id = () => (typeof id === "string" ? id : id(this.values()));
     this.#path = path;
     this.#waiting = waiting;
     this.#conflict = conflict;
@@ -76,7 +76,7 @@ export class ChangeDialog {
     this.submit.disabled = true;
     try {
       /** @type {Preview} */
-      const preview = await post(path, { id: this.#id, change });
+      const preview = await post(path, { id: this.#id(), change });
       if (call !== this.#previews) return null;
       this.submit.disabled = preview.is_denied;
       if (preview.is_denied)
@@ -139,7 +139,7 @@ export class ChangeDialog {
     this.#isBusy = true;
     this.submit.setAttribute("aria-disabled", "true");
     try {
-      await done(await post(this.#path, { id: this.#id, change }));
+      await done(await post(this.#path, { id: this.#id(), change }));
       if (!this.submit.hidden) this.#dialog.close();
       // The button that opened the dialog may be gone.
       if (document.activeElement === document.body) byId("main").focus();

@@ -55,3 +55,17 @@ export function setShown(label, isShown) {
   label.hidden = !isShown;
   label.querySelector("input")?.toggleAttribute("disabled", !isShown);
 }
+
+/**
+ * The fields of a model, with what they are for.
+ * @param {Row["profile"]} profile
+ */
+export function modelFields(profile) {
+  const fields = DEVICE_FIELDS.filter((field) => field.is_of_model);
+  const scope = "This is for all devices of the model, and for later ones.";
+  return [
+    h("p", {}, `${scope} What is declared of a single device comes first.`),
+    ...fields.map(({ name, label }) => textField(name, label, profile?.[name] ?? "")),
+    h("p", {}, "Put commas between names and order numbers. Write a day as YYYY-MM-DD."),
+  ];
+}

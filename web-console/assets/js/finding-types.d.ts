@@ -11,9 +11,14 @@ interface Finding extends collector.Finding {
 interface LocatedFinding extends Finding {
   device_ids: string[];
   areas: Rows<[string, number]>;
+  models: Rows<string>;
 }
 
 interface FindingsData extends Rows<LocatedFinding> {
+  selectable: number[];
+  assignees: string[];
+  own_name: string;
+  buttons: Buttons;
   has_devices: boolean;
   areas: string[];
   status: Status;
@@ -40,12 +45,18 @@ interface DeviceGroup extends Product {
   count: number;
 }
 
-interface FindingData {
-  status: Status;
+interface SelectedFinding {
   finding: Finding;
   seen: string;
-  devices: Rows<Occurrence>;
   groups: DeviceGroup[];
+  products: string[];
+}
+
+interface FindingData extends SelectedFinding {
+  status: Status;
+  devices: Rows<Occurrence>;
+  unconfirmed_ends: number;
+  own_name: string;
   history: {
     time_ms: number;
     kind: string;
@@ -68,9 +79,27 @@ interface Feed extends collector.Feed {
   all_remarks: number;
 }
 
-interface AdvisoriesData extends Rows<Advisory> {
+interface FeedsData {
   status: Status;
   feeds: Feed[];
+  warnings: string[];
+  buttons: Buttons;
+}
+
+interface StandingAnswer extends Record<"id" | "reason" | "author", string> {
+  product: { vendor: string; name: string };
+  models: number;
+  written_ms: number;
+}
+
+interface StandingData {
+  status: Status;
+  answers: StandingAnswer[];
+  buttons: Buttons;
+}
+
+interface AdvisoriesData extends Rows<Advisory> {
+  status: Status;
   warnings: string[];
   has_findings: boolean;
 }

@@ -1,10 +1,12 @@
 // One finding: its evidence, what to do, its devices with their decisions, and its history.
 
 import { get } from "./api.js";
+import { assign, work } from "./assign.js";
 import { openCase } from "./case-changes.js";
 import { casesOf } from "./cases.js";
-import { offeredActions, openDecision, waitingDecisions } from "./decisions.js";
+import { ASKED_FACTS, offeredActions, openDecision, waitingDecisions } from "./decisions.js";
 import { h, onAction, update } from "./dom.js";
+import { textField } from "./fields.js";
 import { count, date, dateTime, number, plain, sentence } from "./format.js";
 import { badge, card, deviceLink, marked, none, note, simpleTable, withCode } from "./labels.js";
 import { changer, pageQuery, pager } from "./lists.js";
@@ -21,13 +23,11 @@ import {
   until,
   weakness,
 } from "./ratings.js";
-import { warningNotes } from "./warnings.js";
+import { SELECTED_MAX, rowBox, showTicks } from "./selection.js";
+import { foldedWarnings } from "./warnings.js";
 
 /** Longer lists show so many vulnerabilities, and the rest on request. */
 const VULNERABILITIES_SHOWN = 5;
-
-/** A decision names each selected device, and a request has a limit. */
-const SELECTED_MAX = 500;
 
 /** The rules whose remedy is to connect a host that is not a device yet. */
 const RULES_OF_HOSTS = ["not-enrolled", "wrong-segment"];
@@ -68,20 +68,17 @@ export function findingPage(parameters, refresh) {
       if (it.state === "resolved") selected.delete(it.device_id);
       if (selected.has(it.device_id)) selected.set(it.device_id, it);
     }
-    const about = [
-      h("div", { class: "stack" }, problem(data), remedy(data)),
-      h("div", { class: "stack" }, evidence(data), scores(data)),
-    ];
-    update(
-      content,
-      heading(data),
-      notes(data),
-      about,
-      devices(data, selected),
-      steps(data, parameters),
-    );
-    for (const box of content.querySelectorAll("input")) box.checked = selected.has(box.value);
+    update(content, ...sections(data, selected, parameters));
+    showTicks(content, (id) => selected.has(id));
   };
+  const decide = (/** @type {string} */ action, values = {}) =>
+    shown && openDecision({ action, data: shown, selected: [...selected.values()], values }, done);
+  content.addEventListener("submit", (event) => {
+    event.preventDefault();
+    if (event.target instanceof HTMLFormElement) {
+      decide("declare", Object.fromEntries(new FormData(event.target)));
+    }
+  });
   onAction(element, {
     page: (offset) => change({ offset }),
     before: (before) => change({ before: before || null, offset: parameters.get("offset") }),
@@ -90,8 +87,8 @@ export function findingPage(parameters, refresh) {
       if (!selected.delete(id) && device && selected.size < SELECTED_MAX) selected.set(id, device);
       if (shown) show(shown);
     },
-    decide: (action) =>
-      shown && openDecision({ action, data: shown, selected: [...selected.values()] }, done),
+    decide: (action) => decide(action),
+    assign: () => shown && assign([shown.finding.number], [shown.own_name], refresh),
     case: () => shown && openCase(shown.finding),
     repeat() {
       const waiting = shown && waitingDecisions.get(shown.finding.number);
@@ -107,12 +104,34 @@ export function findingPage(parameters, refresh) {
   };
 }
 
+/**
+ * @param {FindingData} data
+ * @param {Selected} selected
+ * @param {URLSearchParams} parameters
+ */
+function sections(data, selected, parameters) {
+  return [
+    heading(data),
+    notes(data),
+    h("div", { class: "stack" }, problem(data), remedy(data)),
+    h("div", { class: "stack" }, evidence(data), scores(data), exploitedFamily(data)),
+    devices(data, selected),
+    steps(data, parameters),
+  ];
+}
+
 /** @param {FindingData} data */
 function heading(data) {
   const { finding } = data;
+  /** @type {import("./dom.js").Child[]} */
   const parts = [stateOf(finding), `found ${date(finding.since_ms)}`];
   if (finding.advisory) parts.push(finding.title);
-  const buttons = offeredActions(data).map(([action, label]) =>
+  const assigned = work(finding, data.status.now_ms);
+  if (assigned.some(Boolean)) parts.push(["assigned: ", ...assigned]);
+  const canAssign = data.buttons.decide && finding.state !== "resolved";
+  const handOn = canAssign && h("button", { "data-action": "assign" }, "Assign…");
+  const actions = offeredActions(data).filter(([action]) => action !== "declare");
+  const buttons = actions.map(([action, label]) =>
     h("button", { "data-action": "decide", "data-value": action, "data-key": action }, `${label}…`),
   );
   const open = data.buttons.decide && h("button", { "data-action": "case" }, "Open a case…");
@@ -130,7 +149,7 @@ function heading(data) {
         parts.map((part) => h("span", {}, part)),
       ),
     ),
-    h("div", { class: "buttons" }, buttons, open),
+    h("div", { class: "buttons" }, buttons, handOn, open),
   );
 }
 
@@ -141,7 +160,7 @@ function notes({ finding, warnings }) {
   const title = h("b", {}, "Your request needs a second operator. ");
   const all = [
     waiting && note("info", title, withCode(sentence(waiting.message)), " ", repeat),
-    ...warningNotes(warnings),
+    ...foldedWarnings(warnings),
   ];
   return h("div", { class: "notes" }, all);
 }
@@ -180,7 +199,10 @@ function evidence({ finding: { why, advisory, rule }, devices: { rows } }) {
 }
 
 /** @param {FindingData} data */
-function remedy({ finding, buttons }) {
+function remedy(data) {
+  const { finding, buttons } = data;
+  if (offeredActions(data).some(([action]) => action === "declare")) return answerForm(finding);
+
   const route = RULES_OF_HOSTS.includes(finding.rule)
     ? "“Connect a device” in Devices"
     : "“Add route” on the device's page";
@@ -201,10 +223,35 @@ function remedy({ finding, buttons }) {
   return card("What to do", "", h("p", { class: "prose" }, text));
 }
 
+/** @param {Finding} finding */
+function answerForm({ rule }) {
+  const field = textField("value", ASKED_FACTS[rule] ?? "Answer", "", { required: true });
+  const form = h("form", { class: "answer" }, field, h("button", { class: "primary" }, "Answer…"));
+  return card("What to do", "", none("The device's label, its manual or its maker has it."), form);
+}
+
 /** @param {FindingData} data */
 export function scores({ finding, has_kev: hasKev }) {
   const unlisted = hasKev ? "Not listed" : "Not known";
-  const rows = (finding.advisory?.vulnerabilities ?? []).map((it) => [
+  return vulnerabilities("Vulnerabilities", finding.advisory?.vulnerabilities ?? [], unlisted);
+}
+
+/** @param {FindingData} data */
+function exploitedFamily({ finding: { exploited_family: family } }) {
+  if (!family) return null;
+  const element = vulnerabilities(`Exploited in ${family.name}`, family.examples, "");
+  const total = `CISA's catalog lists ${number(family.count)} for this family of systems. `;
+  element?.append(none(`${total}It names no releases, so not each need apply to this one.`));
+  return element;
+}
+
+/**
+ * @param {string} title
+ * @param {collector.FindingVulnerability[]} all
+ * @param {string} unlisted Of one that is not known to be exploited.
+ */
+function vulnerabilities(title, all, unlisted) {
+  const rows = all.map((it) => [
     [h("b", { class: "nowrap" }, it.id), h("small", { class: "advice" }, it.title || it.cwe)],
     it.known_exploited ? badge(["Yes", "stop", "bad"]) : unlisted,
     it.epss === null ? "–" : `${(100 * it.epss).toFixed(1)}\u202f%`,
@@ -215,7 +262,7 @@ export function scores({ finding, has_kev: hasKev }) {
   const others = rows.splice(VULNERABILITIES_SHOWN);
   const summary = h("summary", {}, `${number(others.length)} more`);
   return card(
-    "Vulnerabilities",
+    title,
     "listed",
     simpleTable("The worst vulnerabilities", headings, rows),
     others.length > 0 && h("details", {}, summary, simpleTable("The others", headings, others)),
@@ -232,9 +279,7 @@ function devices(data, selected) {
   const hasPatches = rows.some((it) => it.patch);
   const cells = rows.map((it) => {
     const { device_id: id, decision } = it;
-    const box = { type: "checkbox", value: id, "data-action": "select", "data-value": id };
-    const isSelectable = canSelect && it.state !== "resolved";
-    const input = isSelectable && h("input", { ...box, "aria-label": `Select ${id}` });
+    const input = canSelect && it.state !== "resolved" && rowBox(id, id);
     const isCritical = it.criticality === "life-support";
     const decided = decision && `${decision.owner}: ${decision.reason} (by ${decision.author})`;
     return [

@@ -1,24 +1,27 @@
-// The list of findings, the worst first, with reminders of acceptances that end.
+// The queue of findings, the worst first, with reminders of acceptances that end.
 
-import { ApiError, download, get } from "./api.js";
-import { decideSeveralButton } from "./decide-several.js";
+import { ApiError, get } from "./api.js";
+import { assign, work } from "./assign.js";
+import { decideSeveral } from "./decide-several.js";
+import { ASKED_FACTS, openDecision } from "./decisions.js";
 import { h, onAction, update } from "./dom.js";
+import { exportCsv } from "./files.js";
+import { findingFilters, findingQuery } from "./finding-filters.js";
 import { count, date, dateTime, number, plain, sentence } from "./format.js";
 import { marked, note, simpleTable, withCode } from "./labels.js";
-import { changer, filter, onFilter, pageQuery, pager, searchField } from "./lists.js";
-import { RATINGS, findingLink, rating, someDevices, stateOf, until, weakness } from "./ratings.js";
-import { warningNotes } from "./warnings.js";
-
-/** @type {[string, string][]} */
-const STATE_FILTERS = [
-  ["", "Open or accepted"],
-  ["open", "Open"],
-  ["accepted", "Accepted"],
-  ["ending", "Acceptance ends soon"],
-  ["not_affected", "Not affected"],
-  ["resolved", "Resolved"],
-  ["all", "All"],
-];
+import { changer, onFilter, pageQuery, pager, searchField } from "./lists.js";
+import {
+  QUESTION,
+  RATINGS,
+  findingLink,
+  rating,
+  someDevices,
+  stateOf,
+  until,
+  weakness,
+} from "./ratings.js";
+import { SELECTED_MAX, rowBox, selectionBar, showTicks } from "./selection.js";
+import { folded, foldedWarnings } from "./warnings.js";
 
 /**
  * @param {URLSearchParams} parameters
@@ -30,53 +33,98 @@ export function findingsPage(parameters, refresh) {
   const summary = h("p", { class: "summary", role: "status" });
   const [filters, notes] = [h("div", { class: "filters" }), h("div", { class: "notes" })];
   const results = h("div", { class: "card listed" });
-  const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Findings"), summary, search);
-  const csv = h("button", { "data-action": "csv" }, "Export patch work list");
-  toolbar.append(csv, decideSeveralButton(parameters, refresh));
   const problem = h("p", { class: "problem", role: "alert" });
+  const toolbar = h("div", { class: "toolbar" }, h("h1", {}, "Findings"), summary, search);
+  toolbar.append(
+    h("a", { href: "#/standing" }, "Standing answers"),
+    h("button", { "data-action": "csv", "data-value": "findings" }, "Export CSV"),
+    h("button", { "data-action": "csv", "data-value": "patches" }, "Export patch work list"),
+  );
   const element = h("div", {}, toolbar, filters, problem, notes, results);
   const change = changer("findings", parameters, refresh);
+  const queue = new Queue(results, problem, refresh);
+
   let isPrinting = false;
-  onFilter(search, filters, change);
+  onFilter(search, filters, (changes) => {
+    queue.select([]);
+    return change(changes);
+  });
   onAction(element, {
     page: (offset) => change({ offset }),
-    csv() {
-      problem.textContent = "";
-      download("patches.csv", new URLSearchParams(), `ward-patches-${date(Date.now())}.csv`).catch(
-        (error) => (problem.textContent = sentence(ApiError.from(error).message)),
-      );
-    },
+    csv: (name) => exportCsv(name, findingQuery(parameters), problem),
   });
+
   return {
     title: "Findings",
     element,
-    load: () => get("findings", pageQuery(parameters, isPrinting)),
+    load: () => get("findings", pageQuery(findingQuery(parameters), isPrinting)),
     setPrinting: (value) => void (isPrinting = value),
     show(data) {
-      const rules = options(data.rules, (it) => it.replaceAll("-", " "));
-      const ratings = options(Object.keys(RATINGS), (it) => RATINGS[it]?.[0] ?? it);
       update(summary, data.totals && count(data.matching, "finding"));
-      update(
-        filters,
-        filter(parameters, "state", "State", STATE_FILTERS),
-        filter(parameters, "worst", "Severity", ratings),
-        filter(parameters, "area", "Location", options(data.areas, String)),
-        filter(parameters, "rule", "Rule", rules),
-        data.totals && openCounts(data.totals),
-      );
-      update(notes, warnings(data), reminders(data.ending), coverage(data.totals), sources(data));
-      update(results, table(data), pager(data));
+      update(filters, findingFilters(parameters, data));
+      update(notes, warnings(data), reminders(data.ending));
+      queue.show(data);
     },
   };
 }
 
-/**
- * @param {string[]} values
- * @param {(value: string) => string} label
- * @returns {[string, string][]}
- */
-function options(values, label) {
-  return [["", "All"], ...values.map((it) => /** @type {[string, string]} */ ([it, label(it)]))];
+/** The table, and what is done with its selected rows. */
+class Queue {
+  /** @type {Set<number>} */
+  #selected = new Set();
+  /** @type {FindingsData | undefined} */
+  #data;
+  #element;
+
+  /**
+   * @param {HTMLElement} element
+   * @param {HTMLElement} problem
+   * @param {() => Promise<void>} refresh
+   */
+  constructor(element, problem, refresh) {
+    this.#element = element;
+    const done = () => {
+      this.#selected.clear();
+      return refresh();
+    };
+    const names = () => (this.#data ? [this.#data.own_name, ...this.#data.assignees] : []);
+
+    onAction(element, {
+      select: (value) => this.select(this.#selected.symmetricDifference(new Set([Number(value)]))),
+      "select-all": () => this.select(this.#data?.selectable ?? []),
+      "select-none": () => this.select([]),
+      assign: () => assign([...this.#selected], names(), done),
+      decide: () => decideSeveral([...this.#selected], done),
+      answer: (value) => decideSeveral([Number(value)], refresh),
+      async declare(value) {
+        problem.textContent = "";
+        try {
+          const data = await get("finding", { id: `F-${value}` });
+          openDecision({ action: "declare", data, selected: [] }, refresh);
+        } catch (error) {
+          problem.textContent = sentence(ApiError.from(error).message);
+        }
+      },
+    });
+  }
+
+  /** @param {Iterable<number>} numbers */
+  select(numbers) {
+    this.#selected = new Set([...numbers].slice(0, SELECTED_MAX));
+    if (this.#data) this.show(this.#data);
+  }
+
+  /** @param {FindingsData} data */
+  show(data) {
+    this.#data = data;
+    const counts = { selected: this.#selected.size, selectable: data.selectable.length };
+    const actions = { assign: "Assign…", decide: "Decide…" };
+    const bar = data.buttons.decide && selectionBar({ ...counts, noun: "finding" }, actions);
+    const above = h("div", { class: "above" }, bar, data.totals && openCounts(data.totals));
+
+    update(this.#element, above, table(data), pager(data));
+    showTicks(this.#element, (value) => this.#selected.has(Number(value)));
+  }
 }
 
 /** @param {collector.FindingTotals} totals */
@@ -96,7 +144,7 @@ function warnings({ failure, read_ms: readMs, warnings: all, totals, has_devices
   return [
     failure && note("warn", withCode(asOf + sentence(failure))),
     totals && !hasDevices && note("warn", lacking),
-    ...warningNotes([...all, ...(totals?.stale_sources ?? [])]),
+    ...foldedWarnings([...all, ...(totals?.stale_sources ?? [])], unchecked(totals)),
   ];
 }
 
@@ -107,14 +155,24 @@ function reminders({ rows, matching }) {
     return h("span", { class: "advice" }, findingLink(it), text);
   });
   const all = h("a", { href: "#/findings?state=ending" }, `Show all ${number(matching)}`);
-  const title = h("b", {}, "Acceptances that end soon");
-  return matching > 0 && note("info", title, lines, matching > rows.length && all);
+  const first = rows[0] && `The first ends on ${date(rows[0].accepted_until_ms)}.`;
+  const title = `Acceptances that end soon: ${number(matching)}`;
+  return (
+    matching > 0 && folded("info", title, first, h("p", {}, lines, matching > rows.length && all))
+  );
+}
+
+/** @param {collector.FindingTotals | null} totals */
+function unchecked(totals) {
+  const missing = totals?.missing_sources ?? [];
+  const all = [coverage(totals), ...missing.map((it) => h("p", { class: "aside" }, withCode(it)))];
+  return all.filter((it) => it !== null);
 }
 
 /** @param {collector.FindingTotals | null} totals */
 function coverage(totals) {
   if (totals?.advisories === 0) {
-    const link = h("a", { href: "#/advisories" }, "add a feed");
+    const link = h("a", { href: "#/feeds" }, "add a feed");
     return h("p", { class: "aside" }, "No advisories are matched yet: ", link);
   }
   if (!totals?.unmatched_devices) return null;
@@ -125,30 +183,42 @@ function coverage(totals) {
 }
 
 /** @param {FindingsData} data */
-function sources({ totals }) {
-  const missing = totals?.missing_sources ?? [];
-  return missing.map((text) => h("p", { class: "aside" }, withCode(text)));
-}
-
-/** @param {FindingsData} data */
-function table({ rows, totals, rules }) {
+function table({ rows, totals, rules, buttons, status }) {
   if (!totals) return h("p", { class: "empty" }, "Not known without the collector.");
   if (rows.length === 0) {
-    const link = h("a", { href: "#/advisories" }, "check the feeds of advisories");
+    const link = h("a", { href: "#/feeds" }, "check the feeds of advisories");
     const none = ["None was found in what Ward knows. Name the devices' models, and ", link, "."];
     const filtered = "No finding matches. Type less, or set the filters to All.";
     return h("p", { class: "empty" }, rules.length ? filtered : none);
   }
+  const box = (/** @type {Finding} */ it) =>
+    buttons.decide && it.state !== "resolved" && rowBox(String(it.number), `F-${it.number}`);
   const cells = rows.map((it) => [
-    rating(it),
+    h("span", { class: "selectable" }, box(it), rating(it)),
     [findingLink(it), h("small", { class: "advice" }, weakness(it) || plain(it.why))],
     devices(it),
     locations(it),
     h("span", { class: "nowrap" }, date(it.since_ms)),
-    stateOf(it),
+    work(it, status.now_ms),
+    [...stateOf(it), answerButton(it, buttons)],
   ]);
-  const headings = ["Worst", "Finding", "Devices", "Where", "Since", "State"];
+  const headings = ["Worst", "Finding", "Devices", "Where", "Since", "Assignee", "State"];
   return simpleTable("Findings", headings, cells, (index) => rows[index]?.number);
+}
+
+/**
+ * @param {Finding} finding
+ * @param {Buttons} buttons
+ */
+function answerButton({ number: id, rule, state }, buttons) {
+  const asksForFact = Object.hasOwn(ASKED_FACTS, rule);
+  const canAnswer = asksForFact ? buttons.edit : buttons.decide && rule === QUESTION;
+  const attributes = {
+    "data-action": asksForFact ? "declare" : "answer",
+    "data-value": id,
+    "aria-label": `Answer F-${id}`,
+  };
+  return canAnswer && state === "open" && h("div", {}, h("button", attributes, "Answer…"));
 }
 
 /** @param {LocatedFinding} it */
@@ -159,14 +229,16 @@ export function locations({ areas: { rows, matching }, device_ids: ids, ...it })
   return [names.join(", "), others, h("small", { class: "named" }, links)];
 }
 
-/** @param {Finding} it */
+/** @param {LocatedFinding} it */
 function devices(it) {
   const [open, accepted] = [it.open_devices, it.accepted_devices];
   const critical = it.open_life_support_devices;
+  const [models, others] = [it.models.rows, it.models.matching - it.models.rows.length];
   const line = (/** @type {import("./dom.js").Child[]} */ ...text) =>
     h("small", { class: "advice nowrap" }, ...text);
   return [
     h("b", {}, open + accepted > 0 ? number(open || accepted) : "–"),
+    h("small", { class: "advice" }, models.join(", "), others > 0 && ` and ${number(others)} more`),
     critical > 0 && line(marked([`${number(critical)} life-support`, "heart", "plain"])),
     open > 0 &&
       accepted > 0 &&

@@ -4,11 +4,9 @@ import { ApiError, post } from "./api.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice, selectField, textField } from "./fields.js";
+import { readBase64 } from "./files.js";
 import { count, number, sentence } from "./format.js";
 import { FIELDS, entries, note, simpleTable } from "./labels.js";
-
-/** As `IMPORT_BODY_BYTES_MAX` allows. */
-const FILE_BYTES_MAX = 4 << 20;
 
 /** The label of each option, and how the sentences of the import name it for the tool. */
 const OPTIONS = {
@@ -21,7 +19,7 @@ const OPTIONS = {
 };
 
 /** @type {[value: string, text: string][]} */
-const DATE_ORDERS = [
+export const DATE_ORDERS = [
   ["unstated", "Not stated"],
   ["dmy", "Day, month, year"],
   ["mdy", "Month, day, year"],
@@ -153,21 +151,6 @@ function optionFields() {
 }
 
 /**
- * @param {File} file
- * @returns {Promise<string>}
- */
-function readBase64(file) {
-  return new Promise((resolve, reject) => {
-    const fail = (/** @type {string} */ text) => reject(new ApiError("INVALID_ARGUMENT", text));
-    if (file.size > FILE_BYTES_MAX) return fail("the file has more than 4 MiB: split it");
-    const reader = new FileReader();
-    reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
-    reader.onerror = () => fail("the file cannot be read: choose it again");
-    reader.readAsDataURL(file);
-  });
-}
-
-/**
  * @param {HTMLElement} target
  * @param {ImportAnswer} answer
  */
@@ -276,7 +259,7 @@ function detail(row) {
  * of options and fields are replaced, wherever they stand.
  * @param {string} text
  */
-function forBrowser(text) {
+export function forBrowser(text) {
   const labels = new Map(Object.entries(FIELDS));
   const labelOf = (/** @type {string} */ name) => labels.get(name)?.toLowerCase() ?? name;
   return text
@@ -291,7 +274,7 @@ function forBrowser(text) {
 }
 
 /** @param {unknown} error */
-function rethrowForBrowser(error) {
+export function rethrowForBrowser(error) {
   const { reason, message, detail } = ApiError.from(error);
   throw new ApiError(reason, forBrowser(message), detail);
 }

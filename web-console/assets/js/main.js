@@ -8,15 +8,18 @@ import { waitingDecisions } from "./decisions.js";
 import { devicePage } from "./device.js";
 import { devicesPage } from "./devices.js";
 import { byId, h, update } from "./dom.js";
+import { feedsPage } from "./feeds.js";
 import { findingPage } from "./finding.js";
 import { findingsPage } from "./findings.js";
 import { historyPage } from "./history.js";
 import { Live } from "./live.js";
+import { modelsPage } from "./models.js";
 import { overviewPage } from "./overview.js";
 import { reportPage } from "./report.js";
 import { searchPage } from "./search.js";
 import { segmentPage, segmentsPage } from "./segments.js";
 import { entrance, establish } from "./session.js";
+import { standingPage } from "./standing.js";
 import { load, store } from "./storage.js";
 import { systemPage } from "./system.js";
 import { onWarnings } from "./warnings.js";
@@ -46,20 +49,26 @@ async function route() {
   const [, path, query] = /^#?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   const parameters = new URLSearchParams(query);
   const refresh = () => live.refresh();
-  const list = path?.replace("history", "device").replace(/(case|device|finding|segment)$/, "$&s");
+  const list = path
+    ?.replace("history", "device")
+    .replace("standing", "finding")
+    .replace(/(case|device|finding|segment)$/, "$&s");
   for (const link of byId("pages").querySelectorAll("a")) {
     link.setAttribute("aria-current", link.hash === `#${list || "/"}` ? "page" : "false");
   }
   document.querySelector("dialog")?.remove();
   if (path === "/devices") await live.open(devicesPage(parameters, refresh));
   else if (path === "/device") await live.open(devicePage(parameters.get("id") ?? "", refresh));
+  else if (path === "/models") await live.open(modelsPage(parameters, refresh));
   else if (path === "/segments") await live.open(segmentsPage());
   else if (path === "/segment") await live.open(segmentPage(parameters, refresh));
   else if (path === "/findings") await live.open(findingsPage(parameters, refresh));
   else if (path === "/finding") await live.open(findingPage(parameters, refresh));
+  else if (path === "/standing") await live.open(standingPage(refresh));
   else if (path === "/cases") await live.open(casesPage());
   else if (path === "/case") await live.open(casePage(parameters.get("id") ?? "", refresh));
   else if (path === "/advisories") await live.open(advisoriesPage(parameters, refresh));
+  else if (path === "/feeds") await live.open(feedsPage(refresh));
   else if (path === "/report") await live.open(reportPage(parameters, refresh));
   else if (path === "/history") await live.open(historyPage(parameters, refresh));
   else if (path === "/search") await live.open(searchPage(parameters, refresh));

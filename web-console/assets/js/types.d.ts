@@ -31,7 +31,9 @@ type Field =
   | "owner"
   | "criticality"
   | "contact"
-  | "asset_number";
+  | "asset_number"
+  | "operating_system"
+  | "end_of_support";
 type Source = "none" | "declared" | "class" | "observed";
 type Security = "encrypted" | "last_metre" | "unprotected" | "refused";
 type Tone = "bad" | "warn" | "info" | "good" | "plain";
@@ -201,13 +203,18 @@ interface Rows<T> {
   rows: T[];
 }
 
-type Buttons = Record<"contain" | "release" | "revoke" | "edit" | "decide", boolean>;
+type Buttons = Record<
+  "contain" | "release" | "revoke" | "edit" | "decide" | "change_feeds",
+  boolean
+>;
 
 interface RatedRow extends DiagnosedRow {
   worst: { rating: string; is_open: boolean; number: number } | null;
+  support: string | null;
 }
 
 interface TableData extends Rows<RatedRow> {
+  buttons: Buttons;
   has_findings: boolean;
   status: Status;
   total: number;

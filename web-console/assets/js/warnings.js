@@ -3,7 +3,7 @@
 
 import { h, onAction } from "./dom.js";
 import { DAY_MS, count, sentence } from "./format.js";
-import { note, withCode } from "./labels.js";
+import { icon, note, withCode } from "./labels.js";
 import { load, store } from "./storage.js";
 
 const AWAY_MS = 7 * DAY_MS;
@@ -29,6 +29,37 @@ export function warningNotes(texts) {
   const restore = h("button", attributes, "Show again");
   const text = `Put away for a week: ${count(others.length, "warning")}.`;
   return [...notes, h("p", { class: "aside" }, text, restore)];
+}
+
+/**
+ * As `warningNotes`, in one line until it is opened.
+ * @param {string[]} texts
+ * @param {HTMLElement[]} asides About what Ward cannot check.
+ */
+export function foldedWarnings(texts, asides = []) {
+  const away = dismissed();
+  const shown = [...new Set(texts)].filter((text) => !away.has(keyOf(text)));
+  const headlines = [...shown.map(sentence), ...asides.map((it) => it.textContent)];
+  const all = [...warningNotes(texts), ...asides];
+  if (headlines.length === 0) return all;
+
+  const first = headlines[0]?.split("\n")[0]?.replaceAll("`", "");
+  return [
+    folded(shown.length > 0 ? "warn" : "info", count(headlines.length, "warning"), first, all),
+  ];
+}
+
+/**
+ * @param {Tone} tone
+ * @param {string} title
+ * @param {string | undefined} beginning Of the content.
+ * @param {import("./dom.js").Child} content
+ */
+export function folded(tone, title, beginning, content) {
+  const shape = icon(tone === "info" ? "info" : "alert");
+  const line = [shape, h("b", {}, title), h("span", { "data-text": beginning })];
+  const summary = h("summary", { class: `note ${tone}` }, line);
+  return h("details", { class: "folded" }, summary, h("div", { class: "notes" }, content));
 }
 
 /** @param {string[]} details */

@@ -1,4 +1,4 @@
-//! The advisories that the collector has read, with their findings, and its feeds.
+//! The advisories that the collector has read, with their findings.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::page::{Rows, from_collector, page, record_view};
 use crate::exchange::{Request, Response};
-use crate::limits::{ADVISORY_FINDINGS_MAX, FEED_REMARKS_MAX};
+use crate::limits::ADVISORY_FINDINGS_MAX;
 use crate::session::Session;
 use crate::state::State;
 
@@ -17,7 +17,6 @@ use crate::state::State;
 struct Table<'a> {
     #[serde(flatten)]
     rows: Rows<Advisory<'a>>,
-    feeds: Vec<Feed>,
     warnings: Vec<String>,
     /// Whether the findings could be read; otherwise an advisory may lack its own.
     has_findings: bool,
@@ -29,13 +28,6 @@ struct Advisory<'a> {
     stored: &'a StoredAdvisory,
     /// Open and accepted ones, questions too.
     findings: Rows<&'a Finding>,
-}
-
-#[derive(Serialize)]
-struct Feed {
-    #[serde(flatten)]
-    feed: v1::Feed,
-    all_remarks: usize,
 }
 
 /// Those with findings come first, in the order of the findings; then the newest.
@@ -73,19 +65,10 @@ pub(super) async fn table(
             let findings = Rows::of(findings, 0, ADVISORY_FINDINGS_MAX, |it| *it);
             Advisory { stored, findings }
         }),
-        feeds: feeds.feeds.into_iter().map(Feed::new).collect(),
         warnings: feeds.warnings,
         has_findings: listed.failure.is_none() && listed.response.totals.is_some(),
     };
     page(state, &current, table)
-}
-
-impl Feed {
-    fn new(mut feed: v1::Feed) -> Self {
-        let all_remarks = feed.remarks.len();
-        feed.remarks.truncate(FEED_REMARKS_MAX);
-        Self { feed, all_remarks }
-    }
 }
 
 /// The id of an advisory, and its publisher's namespace.

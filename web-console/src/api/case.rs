@@ -34,6 +34,11 @@ enum Operation {
     Open(Opening),
     Apply(Change),
     Contain(Order),
+    Release {
+        /// The reason for releasing devices whose checks have not passed.
+        anyway: Option<String>,
+    },
+    Close {},
 }
 
 #[derive(Deserialize)]
@@ -146,6 +151,16 @@ async fn run(state: &State, actor: &Actor, id: &str, operation: Operation) -> Re
         Operation::Open(opening) => Box::pin(change::open(&actor.client, opening)).await?,
         Operation::Apply(edit) => Box::pin(change::apply(&actor.client, id, &edit)).await?,
         Operation::Contain(order) => return Box::pin(contain(state, actor, id, order)).await,
+        Operation::Release { anyway } => {
+            let case = Box::pin(cases::load(&actor.client, id)).await?;
+            let released = orders::release(&actor.client, &case, &[], anyway.as_deref());
+            return Ok(json!(Box::pin(released).await?));
+        }
+        Operation::Close {} => {
+            let case = Box::pin(cases::close(&actor.client, id)).await?.case;
+            let orders = Box::pin(change::final_orders(&actor.client, &case)).await;
+            return Ok(json!({"warnings": case.warnings, "orders": orders.ok()}));
+        }
     };
     Ok(json!({"id": case.id, "warnings": case.warnings}))
 }

@@ -10,6 +10,7 @@ use kms_client::model::{Absence, ContainLevel, ContainOrder};
 use segments::care::{self, OrderGuard, Warnings};
 use serde::{Deserialize, Serialize};
 
+use super::models;
 use crate::exchange::{self, Request, Response};
 use crate::session::Session;
 use crate::state::State;
@@ -101,6 +102,9 @@ pub(super) async fn apply(
     let actor = state.actor(session)?;
     let applied = Box::pin(change.apply(state, &actor.client, &id)).await;
     state.cache.read_after_change(applied.is_ok()).await;
+    if matches!(change, Change::Edit { .. } | Change::Describe { .. }) {
+        state.cache.refresh_findings().await;
+    }
     exchange::json(&applied?)
 }
 
@@ -193,17 +197,8 @@ async fn describe_model(
     let snapshot = Snapshot::join(&declared, &state.cache.get()?.observed);
     let row = snapshot.row(id).ok_or_else(no_device)?;
 
-    let [vendor, name] = row.declared_make();
-    let before = match row.profile.as_deref() {
-        Some(profile) => profile.clone(),
-        None => model::find(&declared.profiles, &[], vendor, name)?,
-    };
-    if before.revision != revision {
-        let message = "the model was changed meanwhile; load it again, and repeat the change";
-        return Err(Error::new(Reason::Conflict, message));
-    }
-
-    model::store(client, &model::changed(&before, fields)?).await
+    let before = model::of_device(&declared.profiles, row)?;
+    models::change(client, &before, fields, revision).await
 }
 
 fn no_device() -> Error {

@@ -1,18 +1,17 @@
-//! Decides about findings, or records the state of a patch, under the session's identity.
+//! Decides about findings, assigns them, or records a patch, under the session's identity.
 
 use collector_api::finding::{ADVISORY, FindingState, parse_number};
 use collector_api::v1::{Finding, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
 use findings::patch::{self, Answer, PatchEntry, PatchState, Plan, WorkList};
-use findings::{Choice, Findings, Outcome, Scope, decide};
-use inventory::limits::COLLECTOR_WAIT;
+use findings::{Choice, Findings, ModelVersion, Outcome, Scope, assignment, decide, standing};
 use kms_client::Client;
 use serde::{Deserialize, Serialize};
 
-use super::seen;
+use super::{declare, seen};
 use crate::exchange::{self, Request, Response};
-use crate::limits::DECIDED_FINDINGS_MAX;
+use crate::limits::SELECTED_MAX;
 use crate::session::Session;
 use crate::state::State;
 
@@ -35,6 +34,7 @@ struct Change {
 enum SeenScope {
     Finding(String),
     Class(String),
+    Models(String, Vec<ModelVersion>),
     /// Id and digest.
     Devices(Vec<(String, String)>),
 }
@@ -48,6 +48,15 @@ enum Action {
         owner: String,
         reason: String,
     },
+    /// A standing answer.
+    NotOurs {
+        reason: String,
+    },
+    /// The system or the name for which the finding asks.
+    Declare {
+        value: String,
+    },
+    ConfirmEnds {},
     Patch(Patch),
     Install {
         /// The one that the devices have now.
@@ -70,10 +79,18 @@ struct SeveralRequest {
 }
 
 #[derive(Deserialize)]
-struct Several {
-    /// The number of each, and the digest of what the person saw of it.
-    findings: Vec<(u64, String)>,
-    action: Action,
+#[serde(rename_all = "snake_case")]
+enum Several {
+    Decide {
+        /// The number of each, and the digest of what the person saw of it.
+        findings: Vec<(u64, String)>,
+        action: Action,
+    },
+    Assign {
+        /// The number of each, and the revision of the assignment that the person saw.
+        findings: Vec<(u64, u64)>,
+        work: assignment::Change,
+    },
 }
 
 /// A finding of several about which nothing, or not everything, was recorded.
@@ -97,25 +114,26 @@ pub(super) async fn apply(
     let findings = Findings { collector };
     let finding = Box::pin(findings.get(number)).await?;
     let scope = change.scope.check(&finding)?;
-    let changes_devices = matches!(change.action, Action::Install { .. });
+    let is_installation = matches!(change.action, Action::Install { .. });
+    let changes_inventory = change.action.changes_inventory();
     let chosen = affected(&finding, &scope).unwrap_or_default();
     let chosen = Scope::Devices(chosen.into_iter().map(|it| it.device_id.clone()).collect());
-    let applied = Box::pin(change.action.apply(&actor.client, &finding, scope)).await;
-    if changes_devices {
+
+    let applied = Box::pin(change.action.apply(state, &actor.client, &finding, scope)).await;
+    if changes_inventory {
         state.cache.read_after_change(applied.is_ok()).await;
     }
     applied?;
-    // The next page shows the change.
-    let cache = &state.cache.findings;
-    cache.read(&findings.collector, true, COLLECTOR_WAIT).await;
+    state.cache.refresh_findings().await;
+
     // The change is made, so a failure to read its effect is no error.
-    if changes_devices && let Ok(after) = Box::pin(findings.get(number)).await {
+    if is_installation && let Ok(after) = Box::pin(findings.get(number)).await {
         return exchange::json(&affected(&after, &chosen).unwrap_or_default());
     }
     exchange::json(&())
 }
 
-/// Each finding gets a decision of its own. Answers with those that did not.
+/// Each finding gets a decision or an assignment of its own. Answers with those that did not.
 pub(super) async fn apply_to_several(
     state: &State,
     session: &Session,
@@ -123,31 +141,54 @@ pub(super) async fn apply_to_several(
 ) -> Result<Response, Error> {
     let SeveralRequest { change } = request.json()?;
     let client = state.actor(session)?.client;
-    if !(1..=DECIDED_FINDINGS_MAX).contains(&change.findings.len()) {
-        let message = format!("select from 1 to {DECIDED_FINDINGS_MAX} findings");
+    let numbers = change.numbers();
+    if !(1..=SELECTED_MAX).contains(&numbers.len()) {
+        let message = format!("select from 1 to {SELECTED_MAX} findings");
         return Err(Error::invalid(message));
     }
+
     let collector = state.cache.get()?.required_collector()?.clone();
-    let findings = Findings { collector };
     let mut refused = Vec::new();
-    for (number, digest) in change.findings {
-        let action = change.action.clone();
-        let decided = async {
-            let finding = Box::pin(findings.get(number)).await?;
-            let scope = SeenScope::Finding(digest).check(&finding)?;
-            Box::pin(action.apply(&client, &finding, scope)).await
-        };
-        if let Err(error) = Box::pin(decided).await {
+    for finding in Box::pin(Findings { collector }.several(&numbers)).await? {
+        if let Err(error) = Box::pin(change.apply(state, &client, &finding)).await {
             refused.push(Refused {
-                number,
+                number: finding.number,
                 reason: error.reason().as_str(),
                 message: error.to_string(),
             });
         }
     }
-    let cache = &state.cache.findings;
-    cache.read(&findings.collector, true, COLLECTOR_WAIT).await;
+    state.cache.refresh_findings().await;
     exchange::json(&refused)
+}
+
+impl Several {
+    fn numbers(&self) -> Vec<u64> {
+        match self {
+            Self::Decide { findings, .. } => findings.iter().map(|it| it.0).collect(),
+            Self::Assign { findings, .. } => findings.iter().map(|it| it.0).collect(),
+        }
+    }
+
+    async fn apply(&self, state: &State, client: &Client, finding: &Finding) -> Result<(), Error> {
+        match self {
+            Self::Decide { findings, action } => {
+                let seen = findings.iter().find(|it| it.0 == finding.number);
+                let digest = seen.map(|it| it.1.clone()).unwrap_or_default();
+                let scope = SeenScope::Finding(digest).check(finding)?;
+                action.clone().apply(state, client, finding, scope).await
+            }
+            Self::Assign { findings, work } => {
+                let stored = finding.assignment.clone().unwrap_or_default();
+                if !findings.contains(&(finding.number, stored.revision)) {
+                    let author = stored.author;
+                    let message = format!("{author} has assigned it meanwhile; look at it again");
+                    return Err(Error::new(Reason::Conflict, message));
+                }
+                assignment::assign(client, finding, work).await.map(drop)
+            }
+        }
+    }
 }
 
 impl SeenScope {
@@ -156,6 +197,9 @@ impl SeenScope {
         let (is_unchanged, scope) = match self {
             Self::Finding(digest) => (digest == seen::of_finding(finding), Scope::Finding),
             Self::Class(digest) => (digest == seen::of_finding(finding), Scope::Class),
+            Self::Models(digest, models) => {
+                (digest == seen::of_finding(finding), Scope::Models(models))
+            }
             Self::Devices(devices) => {
                 let is_unchanged = devices.iter().all(|(id, digest)| {
                     let found = finding.occurrences.iter().find(|it| it.device_id == *id);
@@ -174,8 +218,31 @@ impl SeenScope {
 }
 
 impl Action {
-    async fn apply(self, client: &Client, finding: &Finding, scope: Scope) -> Result<(), Error> {
+    fn changes_inventory(&self) -> bool {
+        matches!(
+            self,
+            Self::Install { .. } | Self::Declare { .. } | Self::ConfirmEnds {}
+        )
+    }
+
+    async fn apply(
+        self,
+        state: &State,
+        client: &Client,
+        finding: &Finding,
+        scope: Scope,
+    ) -> Result<(), Error> {
+        let current = state.cache.get()?;
         match self {
+            Self::NotOurs { reason } => {
+                let given = standing::give(client, &current.snapshot, finding, scope, &reason);
+                given.await.map(drop)
+            }
+            Self::Declare { value } => {
+                let devices = chosen(finding, &scope);
+                declare::answer(client, &current.observed, (finding, &devices), &value).await
+            }
+            Self::ConfirmEnds {} => declare::confirm_ends(client, &chosen(finding, &scope)).await,
             Self::Decide {
                 outcome,
                 until_ms,
@@ -198,22 +265,31 @@ impl Action {
             Self::Install {
                 version,
                 work_order,
-            } => {
-                let affected = affected(finding, &scope)?;
-                let devices: Vec<_> = affected.iter().map(|it| &*it.device_id).collect();
-                let answer = Answer {
-                    advisory: finding.id(),
-                    state: Some("installed".to_owned()),
-                    new_version: Some(version),
-                    work_order: Some(work_order),
-                    ..Answer::default()
-                };
-                let list = Box::pin(WorkList::load(client)).await?;
-                let plan = Plan::for_devices(&list, &devices, &answer)?;
-                Box::pin(plan.store(client)).await
-            }
+            } => Box::pin(install(client, finding, &scope, version, work_order)).await,
         }
     }
+}
+
+async fn install(
+    client: &Client,
+    finding: &Finding,
+    scope: &Scope,
+    version: String,
+    work_order: String,
+) -> Result<(), Error> {
+    let affected = affected(finding, scope)?;
+    let devices: Vec<_> = affected.iter().map(|it| &*it.device_id).collect();
+    let answer = Answer {
+        advisory: finding.id(),
+        state: Some("installed".to_owned()),
+        new_version: Some(version),
+        work_order: Some(work_order),
+        ..Answer::default()
+    };
+
+    let list = Box::pin(WorkList::load(client)).await?;
+    let plan = Plan::for_devices(&list, &devices, &answer)?;
+    Box::pin(plan.store(client)).await
 }
 
 impl Patch {
@@ -235,16 +311,22 @@ impl Patch {
     }
 }
 
-/// The devices of the scope that can have a patch; at least one.
-fn affected<'a>(finding: &'a Finding, scope: &Scope) -> Result<Vec<&'a Occurrence>, Error> {
+/// The devices of the scope on which the finding is open or accepted.
+fn chosen<'a>(finding: &'a Finding, scope: &Scope) -> Vec<&'a Occurrence> {
     let is_chosen = |occurrence: &&Occurrence| {
         let is_in_scope = match scope {
             Scope::Devices(ids) => ids.contains(&occurrence.device_id),
+            Scope::Models(models) => models.contains(&ModelVersion::of(occurrence)),
             Scope::Finding | Scope::Class => true,
         };
         is_in_scope && (occurrence.is(FindingState::Open) || occurrence.is(FindingState::Accepted))
     };
-    let chosen: Vec<_> = finding.occurrences.iter().filter(is_chosen).collect();
+    finding.occurrences.iter().filter(is_chosen).collect()
+}
+
+/// The devices of the scope that can have a patch; at least one.
+fn affected<'a>(finding: &'a Finding, scope: &Scope) -> Result<Vec<&'a Occurrence>, Error> {
+    let chosen = chosen(finding, scope);
     if finding.rule == ADVISORY && !chosen.is_empty() {
         Ok(chosen)
     } else {

@@ -1,19 +1,21 @@
 //! The page of one finding, which is read from the collector for each request.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use collector_api::finding::{FindingState, parse_number};
 use collector_api::v1::{self, Finding, FindingChange, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::phrases::make;
 use inventory::software_version::{same_version, versions};
 use inventory::{Field, Row};
 use serde::Serialize;
 
+use super::declare::unconfirmed_end;
 use super::finding_list::Readable;
-use super::page::{Rows, from_collector, page, record_view};
+use super::page::{Rows, from_collector, own_name, page, record_view};
 use super::seen;
-use crate::exchange::{Request, Response};
+use crate::exchange::{self, Request, Response};
 use crate::limits::{HISTORY_CHANGES_MAX, NAMED_DEVICES_MAX};
 use crate::privileges::Buttons;
 use crate::session::Session;
@@ -26,6 +28,11 @@ struct Described<'a> {
     devices: Rows<Device<'a>>,
     /// Of all devices on which it is detected.
     groups: Vec<Group<'a>>,
+    /// Of a question: the advisory's products that raise it.
+    products: BTreeSet<String>,
+    /// How many devices have an end of support that waits for a confirmation.
+    unconfirmed_ends: usize,
+    own_name: String,
     history: Vec<Step<'a>>,
     /// The parameter `before` of older steps, if there are any.
     older: Option<u64>,
@@ -35,6 +42,15 @@ struct Described<'a> {
     /// Without a KEV catalog, nothing says that a vulnerability is not exploited.
     has_kev: bool,
     buttons: Buttons,
+}
+
+/// One of several findings that a dialog changes.
+#[derive(Serialize)]
+struct Selected<'a> {
+    finding: Readable,
+    seen: String,
+    groups: Vec<Group<'a>>,
+    products: BTreeSet<String>,
 }
 
 #[derive(Serialize)]
@@ -55,6 +71,7 @@ struct Group<'a> {
     model: &'a str,
     version: &'a str,
     state: &'a str,
+    /// One that can be withdrawn here, which a standing answer cannot.
     has_decision: bool,
     count: usize,
 }
@@ -100,6 +117,13 @@ pub(super) async fn describe(
             seen: seen::of_device(finding, occurrence),
         }),
         groups: groups(finding),
+        products: products(finding),
+        unconfirmed_ends: finding
+            .occurrences
+            .iter()
+            .filter_map(unconfirmed_end)
+            .count(),
+        own_name: own_name(state, session)?,
         history: steps(&history.changes),
         older: last.filter(|_| history.more).map(|it| it.id),
         has_new_version: finding.advisory.is_some() && has_new_version(&history.changes, &rows),
@@ -108,6 +132,43 @@ pub(super) async fn describe(
         buttons: state.actor(session)?.privileges.buttons(),
     };
     page(state, &current, described)
+}
+
+/// The findings of the parameter `numbers`, the worst first.
+pub(super) async fn selection(
+    state: &State,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    record_view(state, session, None).await?;
+    let current = state.cache.get()?;
+    let numbers = request.parameter("numbers");
+    let numbers: HashSet<u64> = numbers.split(',').filter_map(parse_number).collect();
+
+    let all = current
+        .required_collector()?
+        .list_findings(v1::ListFindingsRequest {
+            with_occurrences: true,
+            ..v1::ListFindingsRequest::default()
+        });
+    let all = from_collector(Box::pin(all)).await?.findings;
+    let selected = all.iter().filter(|it| numbers.contains(&it.number));
+    let selected = selected.map(|finding| Selected {
+        finding: Readable::new(finding),
+        seen: seen::of_finding(finding),
+        groups: groups(finding),
+        products: products(finding),
+    });
+    exchange::json(&Vec::from_iter(selected))
+}
+
+fn products(finding: &Finding) -> BTreeSet<String> {
+    let unanswered = finding
+        .occurrences
+        .iter()
+        .filter(|it| it.is(FindingState::Open));
+    let listed = unanswered.flat_map(|on| &on.products);
+    listed.map(|it| make(&it.vendor, &it.name)).collect()
 }
 
 async fn read(
@@ -164,7 +225,7 @@ fn groups(finding: &Finding) -> Vec<Group<'_>> {
     let mut groups = BTreeMap::new();
     let all = finding.occurrences.iter();
     for it in all.filter(|it| !it.is(FindingState::Resolved)) {
-        let has_decision = it.decision.is_some();
+        let has_decision = it.decision.iter().any(|decision| !decision.is_standing);
         let key = (&it.vendor, &it.model, &it.version, &it.state, has_decision);
         let group = groups.entry(key).or_insert(Group {
             vendor: &it.vendor,

@@ -91,7 +91,8 @@ pub(super) async fn respond(
         answer.warnings.push(warning);
         StoredMappings::default()
     });
-    let file = std::mem::take(&mut change.file).read(stored).await?;
+    let file = std::mem::take(&mut change.file);
+    let file = read_in_turn(move || file.parse(stored)).await?;
     answer.columns = columns(&file);
     let imported = Box::pin(change.run(state, &client, &file, &mut answer)).await;
     let unsaved = client.take_backup_warning();
@@ -166,18 +167,23 @@ impl Import {
     }
 }
 
-impl File {
-    async fn read(self, stored: StoredMappings) -> Result<MappedFile, Error> {
-        let turn = UNPACKING.lock().await;
-        let read = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
-            self.parse(stored)
-        });
-        read.await.map_err(|error| {
-            Error::new(Reason::Internal, "the file could not be read").with_source(error)
-        })?
-    }
+/// A small workbook can unpack to hundreds of megabytes, so files are read one after the other.
+pub(super) async fn read_in_turn(
+    read: impl FnOnce() -> Result<MappedFile, Error> + Send + 'static,
+) -> Result<MappedFile, Error> {
+    static UNPACKING: Mutex<()> = Mutex::const_new(());
 
+    let turn = UNPACKING.lock().await;
+    let read = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        read()
+    });
+    read.await.map_err(|error| {
+        Error::new(Reason::Internal, "the file could not be read").with_source(error)
+    })?
+}
+
+impl File {
     fn parse(&self, stored: StoredMappings) -> Result<MappedFile, Error> {
         let bytes = STANDARD.decode(&self.base64);
         let bytes = bytes.map_err(|_| Error::invalid("the file is damaged; choose it again"))?;
@@ -213,6 +219,3 @@ fn columns(file: &MappedFile) -> Vec<Column> {
     });
     all.collect()
 }
-
-/// A small workbook can unpack to hundreds of megabytes, so files are read one after the other.
-static UNPACKING: Mutex<()> = Mutex::const_new(());

@@ -5,21 +5,28 @@ mod approval;
 mod case;
 mod changes;
 mod decisions;
+mod declare;
+mod feeds;
 mod finding;
+mod finding_filter;
 mod finding_list;
 mod history;
 mod import;
 mod keys;
 mod login;
+mod models;
 mod page;
 mod report;
 mod route;
 mod search;
 mod seen;
 mod segments;
+mod several_devices;
+mod standing;
 mod system;
 mod views;
 
+use std::pin::Pin;
 use std::sync::Arc;
 
 use common::error::Error;
@@ -46,55 +53,93 @@ pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Res
         state.sessions.extend(&session);
     }
     match route {
-        ("GET", "/api/session") => login::describe(state, &session),
+        ("GET", _) => erased(read(state, &session, request)).await,
         ("POST", "/api/logout") => login::end(state, &session),
-        ("GET", "/api/overview") => views::overview(state, &session).await,
-        ("GET", "/api/devices") => views::table(state, &session, request).await,
-        ("GET", "/api/devices.csv") => views::csv(state, &session, request).await,
-        ("GET", "/api/device") => Box::pin(views::device(state, &session, request)).await,
-        ("GET", "/api/findings") => finding_list::table(state, &session, request).await,
-        ("GET", "/api/patches.csv") => Box::pin(finding_list::work_list(state, &session)).await,
-        ("GET", "/api/finding") => Box::pin(finding::describe(state, &session, request)).await,
-        ("GET", "/api/advisories") => {
-            Box::pin(advisory_list::table(state, &session, request)).await
-        }
-        ("GET", "/api/report") => Box::pin(report::respond(state, &session, request)).await,
-        ("GET", "/api/search") => search::respond(state, &session, request).await,
-        ("GET", "/api/history") => Box::pin(history::respond(state, &session, request)).await,
-        ("GET", "/api/system") => Box::pin(system::respond(state, &session)).await,
-        ("GET", "/api/keys") => Box::pin(keys::list(state, &session, request)).await,
-        ("GET", "/api/seals") => Box::pin(keys::seals(state, &session)).await,
-        ("GET", "/api/segments") => Box::pin(segments::respond(state, &session, request)).await,
-        ("GET", "/api/cases") => Box::pin(case::list(state, &session)).await,
-        ("GET", "/api/case") => Box::pin(case::describe(state, &session, request)).await,
-        ("GET", "/api/timeline") => Box::pin(case::timeline(state, &session, request)).await,
-        ("GET", "/api/buttons") => exchange::json(&state.actor(&session)?.privileges.buttons()),
-        ("GET", "/api/routes") => Box::pin(route::choices(state, &session, request)).await,
-        ("GET", "/api/approvals") => Box::pin(approval::list(state, &session)).await,
-        ("GET", "/api/approval") => Box::pin(approval::describe(state, &session, request)).await,
-        ("GET", "/api/status") => page::page(state, &state.cache.get()?, ()),
         ("POST", _) if state.oidc.is_some() && session.login.is_none() => {
             let message = "this console only reads; make changes with the tool";
             Err(Error::new(Reason::Denied, message))
         }
-        ("POST", "/api/prepare") => Box::pin(changes::prepare(state, &session, request)).await,
-        ("POST", "/api/change") => Box::pin(changes::apply(state, &session, request)).await,
-        ("POST", "/api/rotate") => Box::pin(keys::rotate(state, &session, request)).await,
-        ("POST", "/api/decide") => Box::pin(decisions::apply(state, &session, request)).await,
-        ("POST", "/api/case") => Box::pin(case::apply(state, &session, request)).await,
-        ("POST", "/api/decide-several") => {
-            Box::pin(decisions::apply_to_several(state, &session, request)).await
-        }
-        ("POST", "/api/routes") => Box::pin(route::apply(state, &session, request)).await,
-        ("POST", "/api/import") => Box::pin(import::respond(state, &session, request)).await,
-        ("POST", "/api/approval") => Box::pin(approval::apply(state, &session, request)).await,
-        _ => Err(Error::new(Reason::InvalidArgument, "no such request")),
+        ("POST", _) => erased(change(state, &session, request)).await,
+        _ => Err(no_such_request()),
     }
+}
+
+async fn read(state: &State, session: &Session, request: &Request) -> Result<Response, Error> {
+    match request.head.uri.path() {
+        "/api/session" => login::describe(state, session),
+        "/api/overview" => views::overview(state, session).await,
+        "/api/devices" => views::table(state, session, request).await,
+        "/api/devices.csv" => views::csv(state, session, request).await,
+        "/api/device" => Box::pin(views::device(state, session, request)).await,
+        "/api/models" => models::table(state, session, request).await,
+        "/api/models.csv" => models::csv(state, session).await,
+        "/api/findings" => finding_list::table(state, session, request).await,
+        "/api/findings.csv" => Box::pin(finding_list::csv(state, session, request)).await,
+        "/api/patches.csv" => Box::pin(finding_list::work_list(state, session, request)).await,
+        "/api/finding" => Box::pin(finding::describe(state, session, request)).await,
+        "/api/selection" => Box::pin(finding::selection(state, session, request)).await,
+        "/api/standing" => Box::pin(standing::list(state, session)).await,
+        "/api/advisories" => Box::pin(advisory_list::table(state, session, request)).await,
+        "/api/feeds" => Box::pin(feeds::list(state, session)).await,
+        "/api/report" => Box::pin(report::respond(state, session, request)).await,
+        "/api/search" => search::respond(state, session, request).await,
+        "/api/history" => Box::pin(history::respond(state, session, request)).await,
+        "/api/system" => Box::pin(system::respond(state, session)).await,
+        "/api/keys" => Box::pin(keys::list(state, session, request)).await,
+        "/api/seals" => Box::pin(keys::seals(state, session)).await,
+        "/api/segments" => Box::pin(segments::respond(state, session, request)).await,
+        "/api/cases" => Box::pin(case::list(state, session)).await,
+        "/api/case" => Box::pin(case::describe(state, session, request)).await,
+        "/api/timeline" => Box::pin(case::timeline(state, session, request)).await,
+        "/api/buttons" => exchange::json(&state.actor(session)?.privileges.buttons()),
+        "/api/routes" => Box::pin(route::choices(state, session, request)).await,
+        "/api/approvals" => Box::pin(approval::list(state, session)).await,
+        "/api/approval" => Box::pin(approval::describe(state, session, request)).await,
+        "/api/status" => page::page(state, &state.cache.get()?, ()),
+        _ => Err(no_such_request()),
+    }
+}
+
+async fn change(
+    state: &Arc<State>,
+    session: &Session,
+    request: &Request,
+) -> Result<Response, Error> {
+    match request.head.uri.path() {
+        "/api/prepare" => Box::pin(changes::prepare(state, session, request)).await,
+        "/api/change" => Box::pin(changes::apply(state, session, request)).await,
+        "/api/edit-several" => Box::pin(several_devices::edit(state, session, request)).await,
+        "/api/model" => Box::pin(models::describe(state, session, request)).await,
+        "/api/import-models" => Box::pin(models::import(state, session, request)).await,
+        "/api/rotate" => Box::pin(keys::rotate(state, session, request)).await,
+        "/api/decide" => Box::pin(decisions::apply(state, session, request)).await,
+        "/api/decide-several" => {
+            Box::pin(decisions::apply_to_several(state, session, request)).await
+        }
+        "/api/standing" => Box::pin(standing::withdraw(state, session, request)).await,
+        "/api/feed" => Box::pin(feeds::apply(state, session, request)).await,
+        "/api/case" => Box::pin(case::apply(state, session, request)).await,
+        "/api/routes" => Box::pin(route::apply(state, session, request)).await,
+        "/api/import" => Box::pin(import::respond(state, session, request)).await,
+        "/api/approval" => Box::pin(approval::apply(state, session, request)).await,
+        _ => Err(no_such_request()),
+    }
+}
+
+/// The type of the future of all requests is nested too deeply for the compiler to prove it `Send`.
+fn erased<'a, T>(
+    future: impl Future<Output = T> + Send + 'a,
+) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
+    Box::pin(future)
+}
+
+fn no_such_request() -> Error {
+    Error::new(Reason::InvalidArgument, "no such request")
 }
 
 /// How much of a request's body is read. Only a session can make the console hold a file.
 pub(crate) fn body_bytes_max(state: &State, head: &http::request::Parts) -> usize {
-    if head.uri.path() == "/api/import" && find_session(state, &head.headers).is_some() {
+    if LARGE_REQUESTS.contains(&head.uri.path()) && find_session(state, &head.headers).is_some() {
         IMPORT_BODY_BYTES_MAX
     } else {
         BODY_BYTES_MAX
@@ -111,3 +156,11 @@ fn key_of(headers: &http::HeaderMap) -> Option<&str> {
 }
 
 const KEY_HEADER: &str = "x-ward-key";
+
+/// These have a file, or many devices.
+const LARGE_REQUESTS: [&str; 4] = [
+    "/api/import",
+    "/api/import-models",
+    "/api/feed",
+    "/api/edit-several",
+];

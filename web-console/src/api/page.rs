@@ -62,6 +62,14 @@ pub(super) fn may_read_audit(session: &Session) -> bool {
     roles.any(|role| matches!(role.as_str(), "administrator" | "security" | "auditor"))
 }
 
+/// The name under which findings are assigned to the session's person.
+pub(super) fn own_name(state: &State, session: &Session) -> Result<String, Error> {
+    match (&session.person, &session.login) {
+        (Some(person), None) => Ok(person.account.clone()),
+        (_, Some(_)) | (None, None) => Ok(state.actor(session)?.privileges.name()),
+    }
+}
+
 /// The actor for what only some roles may read. Whoever shares the console's identity is refused,
 /// since that may be an auditor's.
 pub(super) fn own_actor(state: &State, session: &Session) -> Result<Actor, Error> {

@@ -6,7 +6,8 @@ use common::error::Error;
 use inventory::{Query, Row};
 use serde_json::json;
 
-use super::finding_list::{Located, Search, areas_by_id, is_unresolved};
+use super::finding_filter::{Search, areas_by_id, is_unresolved};
+use super::finding_list::Located;
 use super::page::{Rows, page, record_view};
 use crate::exchange::{Request, Response};
 use crate::limits::SEARCH_ROWS_MAX;
@@ -43,7 +44,7 @@ pub(super) async fn respond(
     findings.extend(resolved);
     let areas_by_id = areas_by_id(snapshot);
     let findings = Rows::of(&findings, 0, SEARCH_ROWS_MAX, |finding| {
-        Located::new(finding, listed.ids_of(finding), &areas_by_id)
+        Located::new(finding, &listed, &areas_by_id)
     });
     let data = json!({
         "devices": Rows::of(&devices, 0, SEARCH_ROWS_MAX, |row| Row::clone(row)),

@@ -8,12 +8,19 @@ use collector_api::v1::{Finding, Occurrence};
 use ring::digest::{SHA256, digest};
 use serde_json::json;
 
+use super::declare::unconfirmed_end;
+
 /// Of one device: what a decision is bound to, and the decision and patch that it would replace.
 pub(super) fn of_device(finding: &Finding, on: &Occurrence) -> String {
     let device = (&on.device_id, on.enrolled_ms, &on.fingerprint);
     let product = (&on.vendor, &on.model, &on.version, &on.vulnerability_ids);
-    let decided = (&on.state, &on.decision, &on.patch);
-    let about = (&finding.rule, &finding.subject, &on.match_digest);
+    let decided = (&on.state, &on.decision, &on.patch, unconfirmed_end(on));
+    let about = (
+        &finding.rule,
+        &finding.subject,
+        &on.match_digest,
+        &on.products,
+    );
     let all = json!([about, device, product, decided]);
     encode(&all.to_string())
 }

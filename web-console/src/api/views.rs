@@ -8,6 +8,7 @@ use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
 use common::time::DAY_MS;
+use findings::support::SupportState;
 use inventory::limits::COLLECTOR_WAIT;
 use inventory::{AdviceStep, Detail, Query, Row};
 use kms_client::health::AreaVerdict;
@@ -37,6 +38,7 @@ struct Selection {
     area: Option<String>,
     /// The rating of the worst open finding; or `open` for any, `accepted`, or `none`.
     finding: Option<String>,
+    support: Option<SupportState>,
     /// Whether the worst finding sorts before the query's column.
     sorts_by_finding: bool,
     /// The id of an unknown host: only devices in service, first those whose port refused it.
@@ -66,6 +68,7 @@ struct Table<'a> {
     filter_values: &'a FilterValues,
     /// Whether nothing was found on a row without `worst`; otherwise that is not known.
     has_findings: bool,
+    buttons: Buttons,
 }
 
 #[derive(Serialize)]
@@ -73,6 +76,7 @@ struct RatedRow {
     #[serde(flatten)]
     row: DiagnosedRow,
     worst: Option<serde_json::Value>,
+    support: Option<SupportState>,
 }
 
 #[derive(Serialize)]
@@ -132,12 +136,14 @@ pub(super) async fn table(
         worst: worst_of(listed.devices.as_deref(), row).map(
             |it| json!({"rating": it.rating.as_str(), "is_open": it.is_open, "number": it.number}),
         ),
+        support: (listed.devices.as_ref()).and_then(|it| it.support.get(&row.id).copied()),
     };
     let table = Table {
         total: current.snapshot.rows.len(),
         rows: Rows::of(&rows, selection.offset, selection.limit, rated),
         has_findings: listed.current_devices().is_some(),
         filter_values: &current.overview.filter_values,
+        buttons: state.actor(session)?.privileges.buttons(),
     };
     page(state, &current, table)
 }
@@ -251,11 +257,18 @@ impl Selection {
         if let Some(name) = &self.area {
             rows.retain(|row| row.is_enrolled() && area(row) == name);
         }
-        if let Some(requested) = self.finding.as_deref() {
-            let devices = listed.current_devices().ok_or_else(|| {
+        let devices = || {
+            listed.current_devices().ok_or_else(|| {
                 let message = "the findings are not known now, so they cannot filter the devices";
                 Error::new(Reason::Unavailable, message)
-            })?;
+            })
+        };
+        if let Some(requested) = &self.support {
+            let states = &devices()?.support;
+            rows.retain(|row| states.get(&row.id) == Some(requested));
+        }
+        if let Some(requested) = self.finding.as_deref() {
+            let devices = devices()?;
             rows.retain(|row| match worst_of(Some(devices), row) {
                 Some(it) if it.is_open => [it.rating.as_str(), "open"].contains(&requested),
                 Some(_) => requested == "accepted",

@@ -1,6 +1,6 @@
 //! All findings, and which devices have which, as they were last read.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +9,8 @@ use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, ListFindingsRequest, ListFindingsResponse};
 use findings::Rating;
 use findings::evaluation::worst_on;
+use findings::support::{self, SupportState};
+use inventory::phrases::make;
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
@@ -36,8 +38,12 @@ pub(crate) struct Devices {
     evaluated_ms: u64,
     /// By the number of a finding.
     ids: HashMap<u64, Vec<String>>,
+    /// By the number of a finding: vendor and model of each.
+    models: HashMap<u64, BTreeSet<String>>,
     /// By device id.
     pub(crate) worst: HashMap<String, Worst>,
+    /// By device id.
+    pub(crate) support: HashMap<String, SupportState>,
 }
 
 /// Any open finding is worse than an accepted one.
@@ -88,6 +94,12 @@ impl Listed {
         ids.map(Vec::as_slice).unwrap_or_default()
     }
 
+    pub(crate) fn models_of(&self, finding: &Finding) -> Vec<&str> {
+        let devices = self.devices.as_ref();
+        let models = devices.and_then(|it| it.models.get(&finding.number));
+        models.into_iter().flatten().map(String::as_str).collect()
+    }
+
     /// The devices, if it can be said of the others that nothing was found on them.
     pub(crate) fn current_devices(&self) -> Option<&Devices> {
         let devices = self.devices.as_deref();
@@ -110,6 +122,7 @@ impl Devices {
     fn of(response: &ListFindingsResponse) -> Self {
         let mut devices = Self {
             evaluated_ms: response.evaluated_ms,
+            support: support::by_device(&response.findings),
             ..Self::default()
         };
         for finding in &response.findings {
@@ -123,6 +136,10 @@ impl Devices {
                 *worst = this.max(*worst);
                 let ids = devices.ids.entry(finding.number).or_default();
                 ids.push(it.device_id.clone());
+                if !it.model.is_empty() {
+                    let models = devices.models.entry(finding.number).or_default();
+                    models.insert(make(&it.vendor, &it.model));
+                }
             }
         }
         devices

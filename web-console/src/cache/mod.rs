@@ -121,6 +121,14 @@ impl Cache {
         }
     }
 
+    /// Has the collector evaluate a change, and lets the next page show its findings.
+    pub(crate) async fn refresh_findings(&self) {
+        let collector = self.current.borrow().collector.clone();
+        if let Some(collector) = collector {
+            self.findings.read(&collector, true, COLLECTOR_WAIT).await;
+        }
+    }
+
     /// Reads the cluster's half now.
     pub(crate) async fn read_declared(&self) -> Result<(), Error> {
         let _reading = self.reading.lock().await;

@@ -5,7 +5,9 @@ mod graph;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use inventory::{Attention, AttentionKind, Diagnosis, Protection, Query, Row, Snapshot, Sort};
+use inventory::{
+    Attention, AttentionKind, Diagnosis, Field, Protection, Query, Row, Snapshot, Sort,
+};
 use serde::Serialize;
 
 pub(crate) use self::counts::area;
@@ -49,6 +51,7 @@ pub(crate) struct FilterValues {
     protocol: Vec<String>,
     criticality: Vec<String>,
     kind: Vec<String>,
+    operating_system: Vec<String>,
 }
 
 impl Overview {
@@ -120,6 +123,9 @@ impl FilterValues {
             protocol: distinct(services.iter().map(|(_, protocol)| *protocol)),
             criticality: distinct(rows().map(|row| &*row.criticality)),
             kind: distinct(rows().map(|row| &*row.kind)),
+            operating_system: distinct(
+                rows().map(|row| row.own_or_of_model(Field::OperatingSystem)),
+            ),
         }
     }
 }

@@ -273,6 +273,7 @@ fn a_device_that_was_enrolled_again_has_a_new_identity_and_a_new_first_week() {
     let pump = cluster.enroll("pump-1", &[]);
     (pump.enrolled_ms, pump.containment.epoch) = (site.now_ms, 1);
     site.declarations = Some(Arc::new(Declarations {
+        assignments: Default::default(),
         routes: Arc::default(),
         declared: cluster.declared,
         decisions: Default::default(),

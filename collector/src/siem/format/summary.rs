@@ -148,7 +148,8 @@ impl Summary {
             "finding": finding.id(),
             "rule": finding.rule,
             "state": occurrence.state,
-            "known_exploited": vulnerabilities.iter().any(|it| it.known_exploited),
+            "known_exploited": vulnerabilities.iter().any(|it| it.known_exploited)
+                || finding.exploited_family.is_some(),
             "unrated": (finding.severity == UNRATED).then_some(true),
             "location": occurrence.location,
             "mac": occurrence.mac,

@@ -1,15 +1,19 @@
 //! What a rule gets, and what it returns.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use advisories::Catalog;
-use collector_api::v1::{DecisionInForce, Evidence, FindingAdvisory};
+use collector_api::v1::{
+    DecisionInForce, Evidence, ExploitedFamily, FindingAdvisory, ListedProduct, Occurrence,
+};
 use inventory::{Row, Snapshot};
 use kms_client::model::Secret;
 use segments::Plan;
 
 use super::identities::Identities;
 use super::process_disks::ProcessDisks;
+use super::product;
 use super::refused::Refused;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
@@ -62,7 +66,12 @@ pub(crate) struct Detection<'a> {
     pub(crate) since_ms: u64,
     /// Only from the rule for advisories.
     pub(crate) advisory: Option<AdvisoryDetection>,
+    /// Only from the rule for the end of support.
+    pub(crate) exploited_family: Option<Arc<ExploitedFamily>>,
 }
+
+/// The detections of one finding, by device id.
+pub(crate) type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
 
 #[derive(Clone, Debug)]
 pub(crate) struct AdvisoryDetection {
@@ -71,11 +80,47 @@ pub(crate) struct AdvisoryDetection {
     pub(crate) entry: String,
     pub(crate) patch: PatchState,
     pub(crate) unfixed: Vec<String>,
-    pub(crate) is_question: bool,
-    /// Of a question: what the answer "another product" is bound to.
-    pub(crate) match_digest: String,
+    /// `None` if the device is affected.
+    pub(crate) question: Option<Question>,
     /// The answer that has turned a question into a finding.
     pub(crate) answer: Option<DecisionInForce>,
+}
+
+/// What an answer is about, as in [`Occurrence`].
+#[derive(Clone, Debug)]
+pub(crate) struct Question {
+    /// As it was matched.
+    pub(crate) model: String,
+    pub(crate) match_digest: String,
+    pub(crate) released_match_digest: String,
+    pub(crate) products: Vec<ListedProduct>,
+}
+
+impl Detection<'_> {
+    pub(crate) fn question(&self) -> Option<&Question> {
+        self.advisory.as_ref()?.question.as_ref()
+    }
+
+    /// The device with all that decisions are bound to. `former` is its stored occurrence.
+    pub(crate) fn bound_occurrence(&self, former: Option<&Occurrence>) -> Occurrence {
+        let mut occurrence = product::occurrence(self.row);
+        if let Some(matched) = &self.advisory {
+            let vulnerabilities = matched.advisory.vulnerabilities.iter();
+            occurrence.vulnerability_ids = vulnerabilities.map(|it| it.id.clone()).collect();
+        }
+
+        if let Some(question) = self.question() {
+            // That of 0.4.0 changes with the file. Its answers last as long as the present ones.
+            let unchanged = former.filter(|it| it.match_digest == question.match_digest);
+            let released = unchanged.map_or(&question.released_match_digest, |it| {
+                &it.released_match_digest
+            });
+            occurrence.released_match_digest.clone_from(released);
+            occurrence.match_digest.clone_from(&question.match_digest);
+            occurrence.products.clone_from(&question.products);
+        }
+        occurrence
+    }
 }
 
 impl<'a> Input<'a> {

@@ -1,6 +1,6 @@
 //! One evaluation: runs the rules, applies decisions, and compares the result with the register.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use advisories::Verdict;
 use collector_api::finding::{ChangeKind, FindingState, QUESTION};
@@ -11,19 +11,19 @@ use common::time::{DAY_MS, date_and_minute};
 use inventory::Row;
 use inventory::phrases::make;
 
-use super::detection::{Detection, Input};
+use super::describe::describe;
+use super::detection::{Detection, Detections, Input};
+use super::inherited_patches::InheritedPatches;
 use super::own_addresses::OwnAddresses;
 use super::register::{Change, Entry, Register, Update};
 use super::rule::Rule;
+use super::rules::advisory::Successor;
 use super::transition::{Detected, Step, advance, resolve};
-use super::{identities, product, rating, resolution, rules};
+use super::{identities, product, rating, released_questions, resolution, rules};
 use crate::decision::Outcome;
 use crate::limits::{OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
 use crate::patch::Patches;
 use inventory::software_version::same_version;
-
-/// The detections of one finding, by device id.
-type Detections<'a> = BTreeMap<&'a str, Detection<'a>>;
 
 /// Returns what has changed since `register` was stored.
 pub fn evaluate(
@@ -37,6 +37,7 @@ pub fn evaluate(
     let mut evaluation = Evaluation {
         input,
         patches,
+        inherited_patches: InheritedPatches::new(register, patches),
         clock,
         rows: input
             .snapshot
@@ -55,6 +56,7 @@ pub fn evaluate(
         update: Update::default(),
     };
     let mut detected = detect(input);
+    released_questions::retain_numbers(register, input, &mut detected);
     for entry in entries {
         let key = (entry.finding.rule.clone(), entry.finding.subject.clone());
         let detections = detected.remove(&key).unwrap_or_default();
@@ -72,7 +74,7 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
     let mut detected = BTreeMap::<_, Detections<'a>>::new();
     for rule in Rule::ALL {
         for detection in rules::detect(rule, input) {
-            let is_question = detection.advisory.as_ref().is_some_and(|it| it.is_question);
+            let is_question = detection.question().is_some();
             let rule = if is_question { Rule::Question } else { rule };
             let detections = detected
                 .entry((rule.as_str().to_owned(), detection.subject.clone()))
@@ -92,6 +94,7 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
 struct Evaluation<'a> {
     input: &'a Input<'a>,
     patches: &'a Patches,
+    inherited_patches: InheritedPatches<'a>,
     clock: &'a ClockReading,
     rows: HashMap<&'a str, &'a Row>,
     own: OwnAddresses,
@@ -118,8 +121,8 @@ impl Evaluation<'_> {
         let has_changed = finding != entry.finding;
         for (id, detection) in detections {
             let former = entry.occurrences.get(id);
-            let (occurrence, mut steps) =
-                advance(former, self.decide(&finding, detection), self.input.now_ms);
+            let detected = self.decide(&finding, detection, former);
+            let (occurrence, mut steps) = advance(former, detected, self.input.now_ms);
             if let Some(former) = former.filter(|it| !it.is(FindingState::Resolved))
                 && (has_changed || former.vulnerability_ids != occurrence.vulnerability_ids)
             {
@@ -148,8 +151,14 @@ impl Evaluation<'_> {
     }
 
     /// Adds what people have decided and recorded.
-    fn decide(&self, finding: &Finding, detection: Detection<'_>) -> Detected {
+    fn decide(
+        &self,
+        finding: &Finding,
+        detection: Detection<'_>,
+        former: Option<&Occurrence>,
+    ) -> Detected {
         let subject = finding.decision_subject();
+        let bound = detection.bound_occurrence(former);
         let mut occurrence = Occurrence {
             since_ms: detection.since_ms,
             why: detection.why,
@@ -157,24 +166,21 @@ impl Evaluation<'_> {
             remedy: Some(detection.remedy)
                 .filter(|it| *it != finding.remedy)
                 .unwrap_or_default(),
-            ..product::occurrence(detection.row)
+            ..bound
         };
         let mut answer = None;
         if let Some(matched) = detection.advisory {
-            let ids = matched
-                .advisory
-                .vulnerabilities
-                .iter()
-                .map(|it| it.id.clone());
-            occurrence.vulnerability_ids = ids.collect();
             occurrence.unfixed_vulnerability_ids = matched.unfixed;
-            occurrence.match_digest = matched.match_digest;
             let advised = || {
                 self.patches
                     .with_work_order(subject, &occurrence, matched.patch)
             };
-            let recorded = self.patches.status(subject, &occurrence).cloned();
-            occurrence.patch = (!matched.is_question).then(|| recorded.unwrap_or_else(advised));
+            let recorded = || {
+                let own = self.patches.status(subject, &occurrence);
+                own.or_else(|| self.inherited_patches.status(&occurrence))
+            };
+            let is_affected = matched.question.is_none();
+            occurrence.patch = is_affected.then(|| recorded().cloned().unwrap_or_else(advised));
             (occurrence.entry, answer) = (matched.entry, matched.answer);
         }
         Detected {
@@ -244,6 +250,8 @@ impl Evaluation<'_> {
         let mut occurrence = Occurrence {
             entry: former.entry.clone(),
             match_digest: former.match_digest.clone(),
+            released_match_digest: former.released_match_digest.clone(),
+            products: former.products.clone(),
             vulnerability_ids: former.vulnerability_ids.clone(),
             unfixed_vulnerability_ids: former.unfixed_vulnerability_ids.clone(),
             why: former.why.clone(),
@@ -421,9 +429,12 @@ impl Evaluation<'_> {
                 format!("Affected, says {}: {}", it.author, it.reason)
             }
             (Some(current), _) => match rules::advisory::successor(self.input, row, current) {
-                Some(id) => format!("It is now listed under {id}."),
+                Some(Successor::Other(id)) => format!("It is now listed under {id}."),
+                Some(Successor::Question) => {
+                    format!("It is now in the one question about {}.", current.id)
+                }
                 None => format!(
-                    "The advisory or an answer has changed; {} is now that of {}.",
+                    "The advisory, an answer or Ward's matching has changed; {} is now that of {}.",
                     current.id,
                     date_and_minute(current.updated_ms)
                 ),
@@ -441,27 +452,4 @@ impl Evaluation<'_> {
         self.update.changes.extend(changes);
         self.update.occurrences.push((number, occurrence));
     }
-}
-
-/// The finding as its worst detection describes it, with the vulnerabilities of all.
-fn describe(rule: &str, detections: &Detections<'_>) -> Option<Finding> {
-    let worst = detections.values().rev().max_by_key(|it| it.severity)?;
-    let mut advisory = worst.advisory.as_ref().map(|it| (*it.advisory).clone());
-    if let Some(advisory) = &mut advisory {
-        let all = detections.values().filter_map(|it| it.advisory.as_ref());
-        let all = all.flat_map(|it| &it.advisory.vulnerabilities);
-        let mut seen = HashSet::new();
-        advisory.vulnerabilities = all.filter(|it| seen.insert(&it.id)).cloned().collect();
-    }
-    let mut finding = Finding {
-        rule: rule.to_owned(),
-        subject: worst.subject.clone(),
-        title: worst.title.clone(),
-        severity: worst.severity.as_str().to_owned(),
-        remedy: worst.remedy.clone(),
-        advisory,
-        ..Finding::default()
-    };
-    rating::rate(&mut finding);
-    Some(finding)
 }

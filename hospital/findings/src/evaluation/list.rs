@@ -42,6 +42,10 @@ fn summarise(entry: &Entry, request: &ListFindingsRequest) -> Option<Ranked> {
         accepted_devices: in_state(FindingState::Accepted).count() as u64,
         open_life_support_devices: most_critical.count() as u64,
         since_ms: like_first().map(|it| it.since_ms).min().unwrap_or(0),
+        opened_ms: in_state(FindingState::Open)
+            .map(|it| it.changed_ms)
+            .max()
+            .unwrap_or(0),
         accepted_until_ms: ends.min().unwrap_or(0),
         ..entry.finding.clone()
     };

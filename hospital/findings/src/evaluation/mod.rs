@@ -4,9 +4,11 @@
 //! decisions with the `register`, and makes the update that is stored; `list` answers queries.
 //! What is no longer detected is resolved only with the evidence that `resolution` finds.
 
+mod describe;
 mod detection;
 mod evaluate;
 mod identities;
+mod inherited_patches;
 mod list;
 mod order;
 mod own_addresses;
@@ -15,6 +17,7 @@ mod product;
 mod rating;
 pub mod refused;
 mod register;
+mod released_questions;
 mod resolution;
 mod rule;
 mod rules;
@@ -33,7 +36,7 @@ pub use identities::Identities;
 pub use list::list;
 pub use own_addresses::own_address_warnings;
 pub use process_disks::ProcessDisks;
-pub use product::{is_named, needs_name};
+pub use product::{is_named, needs_name, occurrence as described_device};
 pub use rating::worst_on;
 pub use register::{Change, Entry, Register, Update};
 pub use resolution::retests;

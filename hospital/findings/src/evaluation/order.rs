@@ -59,6 +59,9 @@ fn state_rank(state: Option<FindingState>) -> usize {
 fn level(finding: &Finding, scores: Scores) -> u8 {
     if scores.known_exploited || scores.epss >= Some(EPSS_LIKELY) {
         u8::MAX
+    } else if finding.exploited_family.is_some() {
+        // Which of these vulnerabilities the release has is not known.
+        u8::MAX - 1
     } else {
         Severity::named(&finding.severity) as u8
     }

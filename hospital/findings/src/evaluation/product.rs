@@ -39,16 +39,24 @@ pub(super) fn without_class(row: &Row) -> Vec<Product> {
 fn of_class<'a>(row: &'a Row, class: Option<&'a Class>) -> impl Iterator<Item = Product> {
     let (vendor, model) = make(row, class);
     let (first, stated) = versions(row);
-    [first]
-        .into_iter()
-        .chain(stated)
-        .map(move |version| Product {
+    let versions = [first].into_iter().chain(stated);
+    versions.flat_map(move |version| {
+        systems(row).map(move |system| Product {
             vendor: vendor.to_owned(),
             model: model.to_owned(),
             version: version.to_owned(),
             other_names: row.other_names(),
-            operating_system: row.own_or_of_model(Field::OperatingSystem).to_owned(),
+            operating_system: system.to_owned(),
         })
+    })
+}
+
+/// Its own system, and also its model's unless its own settles a condition such as "only on XP".
+fn systems(row: &Row) -> impl Iterator<Item = &str> {
+    let own = row.own_or_of_model(Field::OperatingSystem);
+    let of_model = Some(row.of_model(Field::OperatingSystem))
+        .filter(|it| !["", own].contains(it) && !advisories::names_windows_edition(own));
+    [own].into_iter().chain(of_model)
 }
 
 /// What its first image names, until a person has said what the device is. Neither a later image
@@ -83,7 +91,8 @@ pub(super) fn possible(row: &Row) -> impl Iterator<Item = Product> {
 }
 
 /// An occurrence that only describes the device.
-pub(super) fn occurrence(row: &Row) -> Occurrence {
+#[must_use]
+pub fn occurrence(row: &Row) -> Occurrence {
     let (vendor, model) = make(row, row.class.as_ref());
     let macs = [row.observed_value(Field::Mac), row.declared.get(Field::Mac)];
     let (main, stated) = versions(row);

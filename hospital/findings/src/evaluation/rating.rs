@@ -62,7 +62,10 @@ pub(super) fn rate(finding: &mut Finding) {
 
     let scores = Scores::of_finding(finding);
     let Some(advisory) = &mut finding.advisory else {
-        finding.worst.clone_from(&finding.severity);
+        finding.worst = match finding.exploited_family {
+            Some(_) => Rating::Exploited.to_string(),
+            None => finding.severity.clone(),
+        };
         return;
     };
     advisory.vulnerabilities.sort_by(|one, other| {

@@ -8,7 +8,7 @@ use inventory::Field;
 
 use super::detection::Input;
 use super::rules::evidence::is_recent;
-use super::support::unknown_systems;
+use super::support::{unchecked_systems, unknown_systems};
 use crate::host::{Source, StoredHost};
 use crate::limits::{LOG_PAUSE_MAX_MS, UNUSED_MS};
 
@@ -44,6 +44,13 @@ pub(super) fn missing(input: &Input<'_>) -> Vec<String> {
         ));
     }
     sentences.extend(of_unknown_systems(input));
+    if let count @ 1.. = unchecked_systems(input) {
+        let devices = counted_ungrouped(count, "device");
+        sentences.push(format!(
+            "Not checked: the weaknesses of the operating system of {devices}, since Ward does not \
+             know which patches are installed."
+        ));
+    }
     sentences
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use advisories::{Release, SupportEnd};
+use advisories::{ExploitedFamily, Release, SupportEnd};
 use common::text::first_of;
 use common::time::{DAY_MS, timestamp};
 use inventory::{Field, Row};
@@ -35,6 +35,10 @@ pub(super) struct Support {
     pub(super) name: String,
     /// A clause without relative times.
     pub(super) why: String,
+    /// Of a system: one of the releases that it may be.
+    pub(super) release: Option<Release>,
+    /// The device's own day, if that is later than its model's and nobody has confirmed it.
+    pub(super) unconfirmed_end: Option<Date>,
 }
 
 impl Part {
@@ -56,7 +60,7 @@ impl Part {
         }
 
         match self {
-            Self::System => of_system(input, row.own_or_of_model(Field::OperatingSystem)),
+            Self::System => of_systems(input, systems_of(row)),
             Self::Model => of_model(input, row),
         }
     }
@@ -66,7 +70,7 @@ impl Part {
         let mut systems = HashMap::new();
         let all = input.devices().map(|row| match self {
             Self::System => {
-                let known = systems.entry(row.own_or_of_model(Field::OperatingSystem));
+                let known = systems.entry(systems_of(row));
                 (
                     row,
                     known.or_insert_with(|| self.support(input, row)).clone(),
@@ -97,6 +101,57 @@ pub(super) fn unknown_systems<'a>(input: &Input<'a>) -> Vec<&'a Row> {
         .collect()
 }
 
+/// The devices whose system is known, and was not compared with the KEV catalog. Ward does not know
+/// the patches of a supported one.
+pub(super) fn unchecked_systems(input: &Input<'_>) -> usize {
+    let mut is_listed = HashMap::new();
+    let all = Part::System.of_devices(input).into_iter();
+    let known = all.filter_map(|(_, support)| support.filter(|it| it.phase != Phase::Unclear));
+    let unchecked = known.filter(|support| {
+        let entry = is_listed.entry(support.name.clone());
+        !*entry.or_insert_with(|| support.exploited_family(input).is_some())
+    });
+    unchecked.count()
+}
+
+impl Support {
+    /// What the KEV catalog lists for the family of a system whose support has ended.
+    pub(super) fn exploited_family<'a>(&self, input: &Input<'a>) -> Option<ExploitedFamily<'a>> {
+        let release = self.release.as_ref().filter(|_| self.phase == Phase::Ended);
+        input.catalog.exploited_family(release?)
+    }
+}
+
+/// The device's own system, and that of its model.
+fn systems_of(row: &Row) -> [&str; 2] {
+    let field = Field::OperatingSystem;
+    [row.declared.get(field), row.of_model(field)]
+}
+
+/// A device's own system counts if Ward understands it. Otherwise it hides nothing of its model's,
+/// and neither does a supported system of the model answer for it.
+fn of_systems(input: &Input<'_>, [own, of_model]: [&str; 2]) -> Option<Support> {
+    if own.is_empty() {
+        return of_system(input, of_model);
+    }
+
+    let support = of_system(input, own);
+    if support
+        .as_ref()
+        .is_some_and(|it| it.phase != Phase::Unclear)
+    {
+        return support;
+    }
+
+    match of_system(input, of_model) {
+        Some(mut model) if matches!(model.phase, Phase::Ended | Phase::Ending) => {
+            model.why += &format!("; that is its model's system, and its own \"{own}\" is unclear");
+            Some(model)
+        }
+        model => support.or(model.filter(|it| it.phase == Phase::Unclear)),
+    }
+}
+
 fn of_system(input: &Input<'_>, typed: &str) -> Option<Support> {
     let mut releases = input.catalog.systems().candidates(typed)?;
     releases.sort_by_key(|release| release.end);
@@ -114,7 +169,12 @@ fn of_system(input: &Input<'_>, typed: &str) -> Option<Support> {
             Phase::Unclear,
             format!("\"{typed}\" is no single release that Ward knows"),
         ),
-        [only] => return Some(of_one(only.name(), only.end, input.now_ms)),
+        [only] => {
+            return Some(Support {
+                release: Some(only.clone()),
+                ..of_one(only.name(), only.end, input.now_ms)
+            });
+        }
         [first, .., last] if phase_of(first) == phase_of(last) => {
             let all = Vec::from_iter(releases.iter().rev().map(|release| described(release)));
             let all = first_of(&all, RELEASES_SHOWN);
@@ -133,18 +193,34 @@ fn of_system(input: &Input<'_>, typed: &str) -> Option<Support> {
         phase,
         name: typed.to_owned(),
         why,
+        release: releases.first().copied().cloned(),
+        unconfirmed_end: None,
     })
 }
 
 fn of_model(input: &Input<'_>, row: &Row) -> Option<Support> {
-    let last_day = row.own_or_of_model(Field::EndOfSupport).parse().ok()?;
+    let own: Option<Date> = row.declared.get(Field::EndOfSupport).parse().ok();
+    let of_model: Option<Date> = row.of_model(Field::EndOfSupport).parse().ok();
+
+    // Lists have 2099-12-31 for "not known".
+    let is_later = of_model.is_some() && own > of_model;
+    let unconfirmed_end = own.filter(|_| is_later && !row.declared.is_end_of_support_confirmed());
+    let last_day = own.filter(|_| unconfirmed_end.is_none()).or(of_model)?;
+
     let name = match (&row.profile, row.declared_make()) {
         (Some(profile), _) => inventory::model::title(profile),
         (None, [_, ""]) => "the device".to_owned(),
         (None, [vendor, model]) => inventory::phrases::make(vendor, model),
     };
 
-    Some(of_one(name, SupportEnd::On(last_day), input.now_ms))
+    let mut support = of_one(name, SupportEnd::On(last_day), input.now_ms);
+    if let Some(day) = unconfirmed_end {
+        support.why += &format!("; nobody has confirmed the device's own {day}");
+    }
+    Some(Support {
+        unconfirmed_end,
+        ..support
+    })
 }
 
 fn of_one(name: String, end: SupportEnd, now_ms: u64) -> Support {
@@ -152,6 +228,8 @@ fn of_one(name: String, end: SupportEnd, now_ms: u64) -> Support {
         phase: Phase::of(end, now_ms),
         why: format!("the support of {name} {}", end_text(end, now_ms)),
         name,
+        release: None,
+        unconfirmed_end: None,
     }
 }
 

@@ -14,7 +14,7 @@ use inventory::{Field, Peer, Row, Snapshot, State, Stored};
 use serde_json::json;
 
 use crate::decide::{Choice, Scope, target};
-use crate::decision::{Decision, Outcome, Target, Who};
+use crate::decision::{Decision, Outcome, StandingProduct, Target, Who};
 use crate::evaluation::detection::{Controls, Input};
 use crate::evaluation::evaluate::evaluate;
 use crate::evaluation::identities::Identities;
@@ -142,7 +142,27 @@ impl Site {
             subject: finding.decision_subject().to_owned(),
             vulnerabilities: known.iter().map(|it| it.id.clone()).collect(),
             targets,
+            product: None,
         };
+        self.push(value);
+    }
+
+    /// Gives or withdraws a standing answer about a product of Norvane, for these models.
+    pub fn answer_for_product(&mut self, name: &str, outcome: Outcome, models: &[&str]) {
+        self.elapsed_ms += 1;
+        let product = StandingProduct {
+            vendor: "NORVANE Inc.".to_owned(),
+            name: name.to_owned(),
+        };
+        let members = Vec::from_iter(models.iter().map(|name| model(name)));
+        self.push(Decision::standing(
+            &product,
+            &Vec::from_iter(&members),
+            outcome,
+        ));
+    }
+
+    fn push(&mut self, value: Decision) {
         let stored = Stored {
             value,
             revision: 1,

@@ -138,6 +138,10 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
             let text = format!("Accepted until {until} by {author}, owner {owner}: {reason}");
             Some((ChangeKind::Accepted, text))
         }
+        FindingState::NotAffected if decision.is_standing => Some((
+            ChangeKind::NotAffected,
+            format!("Not our product, says a standing answer of {author}: {reason}"),
+        )),
         FindingState::NotAffected if Outcome::AnotherProduct.is_of(decision) => Some((
             ChangeKind::NotAffected,
             format!("Another product, says {author}: {reason}"),
@@ -153,7 +157,8 @@ fn decided(occurrence: &Occurrence) -> Option<Step> {
 fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<DecisionInForce>) -> Step {
     let mut ids = occurrence.vulnerability_ids.iter();
     let mut decisions = former.decision.iter();
-    let was_another_product = decisions.any(|it| Outcome::AnotherProduct.is_of(it));
+    let was_another_product =
+        decisions.any(|it| Outcome::AnotherProduct.is_of(it) && !it.is_standing);
     let text = if was_another_product && former.match_digest != occurrence.match_digest {
         "The advisory or a name of the model has changed since the answer.".to_owned()
     } else if !same_version(&former.version, &occurrence.version) {

@@ -103,6 +103,10 @@ impl Patches {
         self.of_version(advisory, on, main_version_in(&on.version))
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// A status with the work order of the version that the device still states, after a person has
     /// declared the new one.
     pub(crate) fn with_work_order(

@@ -35,6 +35,12 @@ pub const DERIVED_COLUMNS: [&str; 19] = [
     "observed_serial",
 ];
 
+/// Further ones, with what a device has from its model.
+pub(crate) const MODEL_COLUMNS: [(&str, Field); 2] = [
+    ("model_operating_system", Field::OperatingSystem),
+    ("model_end_of_support", Field::EndOfSupport),
+];
+
 /// CSV with the declared fields under their names, and what was observed in columns of its own.
 #[must_use]
 pub fn csv(rows: &[&Row]) -> String {
@@ -44,6 +50,7 @@ pub fn csv(rows: &[&Row]) -> String {
     header.extend(first.iter().map(|field| field.as_str()));
     header.extend(DERIVED_COLUMNS);
     header.extend(last.iter().map(|field| field.as_str()));
+    header.extend(MODEL_COLUMNS.map(|(name, _)| name));
     let header = header.into_iter().map(str::to_owned).collect();
     let rows = rows.iter().map(|row| {
         let declared = |field: &Field| row.declared.get(*field).to_owned();
@@ -51,6 +58,7 @@ pub fn csv(rows: &[&Row]) -> String {
         cells.extend(first.iter().map(declared));
         cells.extend(derived(row));
         cells.extend(last.iter().map(declared));
+        cells.extend(MODEL_COLUMNS.map(|(_, field)| row.of_model(field).to_owned()));
         cells
     });
     table([header].into_iter().chain(rows))

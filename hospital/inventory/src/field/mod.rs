@@ -106,6 +106,23 @@ impl Fields {
         self.values[field as usize] = standard_value(field, value.into());
     }
 
+    /// Whether a person has typed its present [`Field::EndOfSupport`]. An import confirms nothing.
+    #[must_use]
+    pub fn is_end_of_support_confirmed(&self) -> bool {
+        let confirmed = self.unknown.get(CONFIRMED_END);
+        confirmed.is_some_and(|day| day == self.get(Field::EndOfSupport))
+    }
+
+    /// Records that a person has typed it.
+    pub fn confirm_end_of_support(&mut self) {
+        let day = Value::from(self.get(Field::EndOfSupport));
+        if day == "" {
+            self.unknown.remove(CONFIRMED_END);
+        } else {
+            self.unknown.insert(CONFIRMED_END.to_owned(), day);
+        }
+    }
+
     /// The part that the cluster keeps with the device.
     #[must_use]
     pub fn inventory(&self) -> Inventory {
@@ -166,6 +183,18 @@ pub(crate) fn names_in(value: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| !name.is_empty())
 }
 
+/// A value of [`Field::OtherNames`] with those of `more` that it lacks.
+#[must_use]
+pub fn with_names(value: &str, more: &str) -> String {
+    let mut names = Vec::from_iter(names_in(value));
+    for name in names_in(more) {
+        if !names.iter().any(|known| same_model(known, name)) {
+            names.push(name);
+        }
+    }
+    names.join(", ")
+}
+
 /// Refuses a value that cannot be stored in this field.
 pub(crate) fn check_value(field: Field, value: &str) -> Result<(), Error> {
     check_bytes(field.as_str(), value, field.spec().bytes_max)
@@ -183,6 +212,9 @@ fn check_bytes(name: &str, value: &str, bytes_max: usize) -> Result<(), Error> {
     let message = format!("{name} has more than {bytes_max} bytes; shorten it");
     Err(Error::invalid(message))
 }
+
+/// A member of the device's document that is no field, so that no list or option can set it.
+const CONFIRMED_END: &str = "confirmed_end_of_support";
 
 #[cfg(test)]
 mod tests {

@@ -194,7 +194,7 @@ pub const FIELDS: &[FieldSpec; Field::COUNT] = &[
     FieldSpec {
         field: Field::EndOfSupport,
         label: "End of support",
-        help: "The last day on which its maker supports it, as YYYY-MM-DD",
+        help: "The last day on which its maker supports it; a month, quarter or year means its end",
         column_names: "endofsupport endofsupportdate supportend supportends supportenddate \
             supporteduntil endofservice endofservicedate endofservicelife eos eosdate eosl \
             supportende",

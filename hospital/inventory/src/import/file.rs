@@ -74,12 +74,13 @@ impl MappedFile {
     ///
     /// # Errors
     ///
-    /// As [`Mapping::check`] and [`Mapping::check_doubles`], and for two columns of versions
-    /// that differ.
+    /// As [`Mapping::check`] and [`Mapping::check_doubles`], and for a version that is in
+    /// doubt.
     pub fn list(&self) -> Result<DeviceList<'_>, Error> {
         self.mapping.check()?;
         self.mapping.check_doubles(&self.sheet)?;
         self.mapping.check_versions(&self.sheet)?;
+        self.mapping.check_version_after_system(&self.sheet)?;
         Ok(DeviceList::read(&self.sheet, &self.mapping))
     }
 

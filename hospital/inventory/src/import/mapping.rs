@@ -150,11 +150,16 @@ impl Mapping {
         let end = Target::Field(Field::EndOfSupport);
 
         let mut notes = Vec::new();
-        for (name, target) in &self.columns {
+        for (index, (name, target)) in self.columns.iter().enumerate() {
             let is_among = |known: &str| names::rank(known, &normal(name)).is_some();
             if is_among(names::SYSTEM_PART) && self.has(system) && *target != system {
                 notes.push(format!(
                     "if {name} is that of the operating system, use --map '{name}={system}'"
+                ));
+            } else if self.has(system) && self.is_unconfirmed_version(index) {
+                notes.push(format!(
+                    "{name} is not read as that of the operating system; if it is, use \
+                     --map '{name}={system}'"
                 ));
             } else if is_among(names::EOL_DATE) && !self.has(end) {
                 notes.push(format!(
@@ -163,6 +168,14 @@ impl Mapping {
             }
         }
         notes
+    }
+
+    /// Whether a column is called only `Version`, and nobody has said of what.
+    fn is_unconfirmed_version(&self, index: usize) -> bool {
+        let (name, target) = &self.columns[index];
+        normal(name) == "version"
+            && *target != Target::Field(Field::OperatingSystem)
+            && !self.stated.contains(&index)
     }
 
     pub(super) fn column_of(&self, field: Field) -> Option<usize> {
@@ -329,6 +342,27 @@ impl Mapping {
             }
         }
         Ok(())
+    }
+
+    /// Refuses to guess whose version follows the operating system. Taken for the product's, the 10
+    /// of Windows would clear a device of most advisories.
+    pub(super) fn check_version_after_system(&self, sheet: &Sheet) -> Result<(), Error> {
+        let version = self.column_of(Field::SoftwareVersion);
+        let next = self.column_of(Field::OperatingSystem).map(|at| at + 1);
+        let Some(index) = version.filter(|at| next == Some(*at)) else {
+            return Ok(());
+        };
+        let is_empty = sheet.rows.iter().all(|row| row.cell(index).is_empty());
+        if is_empty || !self.is_unconfirmed_version(index) {
+            return Ok(());
+        }
+
+        let name = &self.columns[index].0;
+        let system = &self.columns[index - 1].0;
+        Err(Error::invalid(format!(
+            "{name} follows {system}, so it may be the system's or the product's: choose with \
+             --map '{name}=operating_system' or --map '{name}=software_version'"
+        )))
     }
 
     /// Refuses to guess between two columns that have different versions.

@@ -24,7 +24,7 @@ pub use file::MappedFile;
 pub use list::{DeviceList, implied_field};
 pub use mapping::{Mapping, StoredMappings, Target};
 pub use meaning::Meaning;
-pub use models::ModelPlan;
+pub use models::{ModelPlan, Replaced};
 pub use names::is_known_column;
 pub use plan::Plan;
 pub use planned_row::{Change, LeftOut, MatchedBy, Outcome, PlannedRow};

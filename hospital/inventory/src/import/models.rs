@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 
 use common::error::Error;
+use serde::Serialize;
 use spreadsheet::{Account, Options, Outcome, line_list};
 
 use super::file::MappedFile;
 use super::list::DeviceList;
 use super::mapping::{Mapping, StoredMappings, Target};
 use super::names::{normal, rank};
+use super::planned_row::Change;
 use super::record::Record;
 use crate::day::DateOrder;
 use crate::edit::Changes;
-use crate::field::Field;
+use crate::field::{Field, with_names};
 use crate::model;
 use crate::profile::{Profile, Profiles};
 use crate::row::Row;
@@ -22,7 +24,18 @@ use crate::row::Row;
 pub struct ModelPlan {
     /// The new and the changed profiles.
     pub changed: Vec<Profile>,
+    /// The values that they lose.
+    pub replaced: Vec<Replaced>,
     pub account: Account,
+}
+
+/// A value of a model, and that which a list gives it instead.
+#[derive(Debug, Serialize)]
+pub struct Replaced {
+    /// Its vendor and name.
+    pub model: String,
+    #[serde(flatten)]
+    pub change: Change,
 }
 
 /// The rows about one model.
@@ -74,7 +87,8 @@ impl ModelPlan {
         Ok(file)
     }
 
-    /// Compares a list with what is declared. An empty cell changes nothing.
+    /// Compares a list with what is declared. An empty cell changes nothing, and names are only
+    /// added.
     #[must_use]
     pub fn new(file: &MappedFile, profiles: &Profiles, rows: &[Row]) -> Self {
         let list = DeviceList::read(&file.sheet, &file.mapping);
@@ -89,10 +103,14 @@ impl ModelPlan {
         }
 
         let mut changed = Vec::new();
+        let mut replaced = Vec::new();
         for group in groups.values() {
             match group.after() {
                 Ok(after) if after == group.before => {}
-                Ok(after) => changed.push(after),
+                Ok(after) => {
+                    replaced.extend(replacements(&group.before, &after));
+                    changed.push(after);
+                }
                 Err(error) => {
                     let refuse = |line: &usize| Outcome::Refused.at(*line, error.message());
                     decisions.extend(group.lines.iter().map(refuse));
@@ -100,6 +118,7 @@ impl ModelPlan {
             }
         }
         changed.sort_by_cached_key(model::title);
+        replaced.sort_by(|one, other| one.model.cmp(&other.model));
 
         let field_of = |index: usize| {
             let (_, target) = file.mapping.columns().get(index)?;
@@ -114,7 +133,11 @@ impl ModelPlan {
             .notes
             .extend(file.mapping.notes_on_support());
 
-        Self { changed, account }
+        Self {
+            changed,
+            replaced,
+            account,
+        }
     }
 }
 
@@ -158,12 +181,34 @@ fn add(
         .into_iter()
         .filter(|field| !cell(*field).is_empty())
     {
+        if field == Field::OtherNames {
+            let known = group.before.get(field).to_owned();
+            let names = group.changes.entry(field).or_insert(known);
+            *names = with_names(names, cell(field));
+            continue;
+        }
+
         let earlier = group.changes.insert(field, cell(field).to_owned());
         if earlier.is_some_and(|earlier| earlier != cell(field)) {
             group.contradicted = Some(field);
         }
     }
     Ok(())
+}
+
+fn replacements(before: &Profile, after: &Profile) -> impl Iterator<Item = Replaced> {
+    let is_replaced = |field: &Field| {
+        *field != Field::OtherNames && !["", after.get(*field)].contains(&before.get(*field))
+    };
+    let fields = Field::OF_MODEL.into_iter().filter(is_replaced);
+    fields.map(|field| Replaced {
+        model: model::title(after),
+        change: Change {
+            field,
+            before: before.get(field).to_owned(),
+            after: after.get(field).to_owned(),
+        },
+    })
 }
 
 /// The first reason why a row cannot be taken whole.

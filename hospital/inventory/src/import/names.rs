@@ -1,6 +1,6 @@
 //! What other programs call the columns of a device list.
 
-use crate::export::DERIVED_COLUMNS;
+use crate::export::{DERIVED_COLUMNS, MODEL_COLUMNS};
 use crate::field::FIELDS;
 use crate::folding::folded;
 
@@ -15,7 +15,7 @@ pub fn is_known_column(cell: &str) -> bool {
 
 /// Whether a column is one that Ward's own export has and an import ignores.
 pub(super) fn is_derived(column: &str) -> bool {
-    DERIVED_COLUMNS.contains(&column)
+    DERIVED_COLUMNS.contains(&column) || MODEL_COLUMNS.iter().any(|(name, _)| *name == column)
 }
 
 /// A name in lower case, without blanks, punctuation and umlauts. `#` is kept as `no`.

@@ -13,7 +13,7 @@ use super::mapping::Target;
 use super::planned_row::{Change, MatchedBy, Outcome, PlannedRow};
 use super::record::{Form, KEYS, Record, comparable, key_text};
 use super::replacement::{Overwrite, are_different_models};
-use crate::field::{Field, Fields, macs_in};
+use crate::field::{Field, Fields, macs_in, with_names};
 use crate::row::Row;
 use crate::snapshot::Snapshot;
 
@@ -409,13 +409,17 @@ fn contradicts(device: &Row, record: &Record) -> bool {
     })
 }
 
-/// An empty cell changes nothing.
+/// An empty cell changes nothing, and names are only added.
 fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
     let differs = |field: &Field| {
         let before = declared.get(*field);
         let after = listed.get(*field);
         if after.is_empty() || before == after {
             return false;
+        }
+
+        if *field == Field::OtherNames {
+            return with_names(before, after) != before;
         }
 
         // A list of the wireless network knows only one of a device's interfaces.
@@ -433,7 +437,11 @@ fn changes(declared: &Fields, listed: &Fields) -> Vec<Change> {
     let change = |field| Change {
         field,
         before: declared.get(field).to_owned(),
-        after: listed.get(field).to_owned(),
+        after: if field == Field::OtherNames {
+            with_names(declared.get(field), listed.get(field))
+        } else {
+            listed.get(field).to_owned()
+        },
     };
     Field::ALL.into_iter().filter(differs).map(change).collect()
 }

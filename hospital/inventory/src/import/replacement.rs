@@ -10,7 +10,9 @@ use super::criticality::is_most_critical;
 use super::mapping::Target;
 use super::names::terms;
 use super::record::is_placeholder;
-use crate::field::{Field, MOST_CRITICAL, criticality_rank, is_sensitive, needs_naming};
+use crate::field::{
+    Field, MOST_CRITICAL, check_value, criticality_rank, is_sensitive, needs_naming,
+};
 use crate::row::Row;
 use crate::version_change;
 
@@ -50,6 +52,13 @@ impl Overwrite<'_> {
                 "the version stays {before}, which a spreadsheet turns into {after}; \
                  `ward device edit` changes it"
             ));
+        }
+
+        if field == Field::OtherNames && !before.is_empty() && check_value(field, after).is_err() {
+            return Some(
+                "no name is added, since all would be too long; `ward device edit` removes some"
+                    .to_owned(),
+            );
         }
 
         let is_less_known = || is_sensitive(before) == Some(true) && is_sensitive(after).is_none();

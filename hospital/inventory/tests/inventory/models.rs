@@ -125,13 +125,53 @@ fn every_column_that_names_the_model_is_read() {
 }
 
 #[test]
+fn a_version_after_the_system_is_not_read_until_a_person_says_whose_it_is() {
+    let text = "Asset;OS;Version\nA1;Windows;10";
+    let error = device_list(text, &[]).list().err().unwrap().to_string();
+    assert!(error.contains("'Version=operating_system'"), "{error}");
+
+    let stated = [("Version".to_owned(), Target::Field(OperatingSystem))];
+    let file = device_list(text, &stated);
+    let fields = &file.list().unwrap().records[0].fields;
+    assert_eq!(fields.get(OperatingSystem), "Windows 10");
+    assert_eq!(fields.get(SoftwareVersion), "");
+}
+
+#[test]
+fn an_import_adds_names_and_shows_what_it_replaces() {
+    let mut site = Site::new();
+    site.enroll("a", &[(Vendor, "Acme"), (Model, "V5")]);
+    declare(&mut site, "Make;Model;Alias;OS\nAcme;V5;Vela;XP", None);
+
+    let list = "Make;Model;Alias;OS\nAcme;V5;Vela Five, VELA;CE";
+    let file = ModelPlan::read_file(list.as_bytes(), &Options::default(), &[], None).unwrap();
+    let plan = ModelPlan::new(&file, &site.declared.profiles, &site.snapshot().rows);
+
+    assert_eq!(plan.changed[0].get(OtherNames), "Vela, Vela Five");
+    let replaced = plan.replaced.iter().map(|it| &it.change);
+    let replaced = Vec::from_iter(replaced.map(|it| (it.field, &*it.before, &*it.after)));
+    assert_eq!(replaced, [(OperatingSystem, "XP", "CE")]);
+}
+
+#[test]
+fn a_model_applies_under_a_former_name_of_its_maker() {
+    let mut site = Site::new();
+    declare(&mut site, "Make;Model;OS\nBaxter;Vela 5;XP", None);
+
+    for (vendor, expected) in [("Welch Allyn", "XP"), ("Medtronic", "")] {
+        site.enroll(vendor, &[(Vendor, vendor), (Model, "Vela 5")]);
+        assert_eq!(site.row(vendor).of_model(OperatingSystem), expected);
+    }
+}
+
+#[test]
 fn an_update_of_windows_is_not_read_as_the_software_version() {
     for (cell, system, version) in [
         ("1809", "Win 10 1809", ""),
         ("22H2", "Win 10 22H2", ""),
         ("3.2", "Win 10", "3.2"),
     ] {
-        let file = device_list(&format!("Asset;OS;Version\nA1;Win 10;{cell}"), &[]);
+        let file = device_list(&format!("Asset;OS;Room;Version\nA1;Win 10;4;{cell}"), &[]);
         let list = file.list().unwrap();
         assert_eq!(list.records[0].fields.get(OperatingSystem), system);
         assert_eq!(list.records[0].fields.get(SoftwareVersion), version);

@@ -117,6 +117,25 @@ fn no_advisories_are_not_presented_as_no_weaknesses() {
 }
 
 #[test]
+fn the_report_names_what_was_not_checked() {
+    let mut hospital = Hospital::new();
+    let totals = hospital.listed.totals.as_mut().unwrap();
+    totals.exploited_devices = 0;
+    totals.unchecked_system_devices = Some(6);
+    totals.unknown_system_devices = Some(3);
+
+    let html = hospital.report("2031-03").document().html();
+    for text in [
+        "operating systems were not fully checked",
+        "operating system of 6 devices, since its installed updates are not known",
+        "operating system of 3 devices, which is not known",
+    ] {
+        assert!(html.contains(text), "{text}");
+    }
+    assert!(!html.contains("no known attack"));
+}
+
+#[test]
 fn a_decision_counts_once_and_in_its_own_month() {
     let mut hospital = Hospital::new();
     hospital.decisions.extend([

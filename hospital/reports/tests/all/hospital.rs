@@ -161,6 +161,7 @@ pub(crate) fn finding(number: u64, worst: &str, occurrences: Vec<Occurrence>) ->
 
 pub(crate) fn decision(outcome: Outcome, day: &str, reason: &str) -> Named<Decision> {
     let value = Decision {
+        product: None,
         outcome,
         title: String::new(),
         until: "2031-03-31T23:59:59Z".to_owned(),

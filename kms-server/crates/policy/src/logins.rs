@@ -73,6 +73,7 @@ const CONSOLE_DOCUMENTS: &[&str] = &[
     "report",
     "decision",
     "patch",
+    "assignment",
     "firmware",
     "plan",
     "case",

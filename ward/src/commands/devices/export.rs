@@ -43,7 +43,7 @@ enum ExportFormat {
 pub(super) async fn run(client: &Client, arguments: &ExportArguments) -> Result<(), Failure> {
     let snapshot = Snapshot::load(client).await?;
     print_notices(&snapshot.notices, Format::Text);
-    let mut rows = arguments.filter.select(&snapshot)?;
+    let mut rows = arguments.filter.select(client, &snapshot).await?;
     rows.retain(|row| row.is_enrolled() || arguments.filter.wants_hosts());
     arguments.write.out.write(&match arguments.format {
         ExportFormat::Csv => return arguments.write.print(&export::csv(&rows)),

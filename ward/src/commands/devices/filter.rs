@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use common::text::counted;
+use findings::Findings;
+use findings::support::{self, SupportState};
 use inventory::{Query, Row, Snapshot, State};
+use kms_client::Client;
 use kms_client::model::ContainLevel;
 use routes::values;
 
@@ -59,6 +62,13 @@ pub(super) struct Filter {
     /// Only those whose kind has these words, such as pump; '' for those without a kind.
     #[arg(long, value_name = "KIND")]
     kind: Option<String>,
+    /// Only those whose operating system, or else their model's, has these words, such as
+    /// 'windows 7'; '' for those without one.
+    #[arg(long, alias = "os", value_name = "WORDS")]
+    operating_system: Option<String>,
+    /// Only those with a finding, open or accepted, about the support of their system or model.
+    #[arg(long, value_name = "STATE", value_enum)]
+    support: Option<Support>,
     /// Only those in this state.
     #[arg(long, value_name = "STATE", value_enum)]
     state: Option<DeclaredState>,
@@ -82,6 +92,16 @@ enum DeclaredState {
     Retired,
 }
 
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Support {
+    /// It has ended.
+    Ended,
+    /// It ends within a year.
+    Ending,
+    /// The system's edition or release is not clear.
+    Unclear,
+}
+
 impl Filter {
     /// Whether it asks for what is new or unknown.
     pub(super) fn is_for_news(&self) -> bool {
@@ -94,7 +114,26 @@ impl Filter {
     }
 
     /// The rows that pass. Fails where an empty list would wrongly say that there are none.
-    pub(super) fn select<'a>(&self, snapshot: &'a Snapshot) -> Result<Vec<&'a Row>, Failure> {
+    pub(super) async fn select<'a>(
+        &self,
+        client: &Client,
+        snapshot: &'a Snapshot,
+    ) -> Result<Vec<&'a Row>, Failure> {
+        let mut rows = self.select_in_inventory(snapshot)?;
+        let wanted = match self.support {
+            None => return Ok(rows),
+            Some(Support::Ended) => SupportState::Ended,
+            Some(Support::Ending) => SupportState::Ending,
+            Some(Support::Unclear) => SupportState::Unclear,
+        };
+
+        let all = Box::pin(Findings::connect(client).await?.all()).await?;
+        let states = support::by_device(&all);
+        rows.retain(|row| states.get(&row.id) == Some(&wanted));
+        Ok(rows)
+    }
+
+    fn select_in_inventory<'a>(&self, snapshot: &'a Snapshot) -> Result<Vec<&'a Row>, Failure> {
         let states = [
             (self.silent, State::Silent),
             (self.refused, State::Refused),
@@ -110,6 +149,7 @@ impl Filter {
             gateway: self.gateway.clone(),
             protocol: self.protocol.clone(),
             kind: self.kind.clone(),
+            operating_system: self.operating_system.clone(),
             differs: self.differs,
             ..Query::default()
         };

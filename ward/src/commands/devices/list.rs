@@ -71,7 +71,7 @@ pub(super) async fn run(
     let plain = plaintext::orders(plain);
     let snapshot = Snapshot::join_owned(&declared, observed);
     print_notices(&snapshot.notices_with_loss(), format);
-    let mut rows = arguments.filter.select(&snapshot)?;
+    let mut rows = arguments.filter.select(client, &snapshot).await?;
     let is_observed = snapshot.is_observed && !arguments.declared;
     let has_hosts = match format {
         Format::Text => is_observed,

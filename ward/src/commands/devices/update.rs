@@ -2,18 +2,18 @@
 
 use clap::{ArgGroup, ArgMatches, Args, Command, FromArgMatches};
 use common::offline_allowance::written;
-use inventory::edit::{Changes, Edited};
+use inventory::edit::{self, Changes, Edited};
 use inventory::{FIELDS, Field, Fields, is_sensitive};
 use kms_client::Client;
 use segments::care;
 
-use super::arguments::DeviceArguments;
 use super::view::DeviceView;
 use crate::error::Failure;
 use crate::field_options::{self, option};
+use crate::known_device::known;
 use crate::notices::print_warnings;
 use crate::offline_allowance::DeviceAllowance;
-use crate::output::print_note;
+use crate::output::{Format, print_change, print_note};
 use crate::route::DeviceName;
 
 /// The device and what the inventory shall hold of it.
@@ -46,8 +46,9 @@ pub(crate) struct InventoryArguments(Changes);
 #[derive(Args, Debug)]
 #[command(mut_group(GROUP, |group| group.required(true)))]
 pub(crate) struct UpdateArguments {
-    #[command(flatten)]
-    pub(super) device: DeviceArguments,
+    /// Its id, or the ids of several devices.
+    #[arg(value_name = "ID", required = true)]
+    ids: Vec<DeviceName>,
     #[command(flatten)]
     inventory: InventoryArguments,
     /// For how long gateways that cannot reach the KMS serve it: 0 to 86400 seconds, none for no
@@ -107,13 +108,33 @@ impl FromArgMatches for InventoryArguments {
     }
 }
 
-/// Changes the fields that were given; the others stay, also if they change meanwhile. Returns the
-/// device, and a sentence about what has changed.
+/// Changes one device after the other, and stops at the first that fails.
 pub(super) async fn run(
     client: &Client,
+    format: Format,
+    arguments: &UpdateArguments,
+) -> Result<(), Failure> {
+    if arguments.ids.len() > 1 {
+        edit::check_for_several(&arguments.inventory.changes())?;
+        for id in arguments.ids.iter().map(DeviceName::as_str) {
+            known(client, id, client.describe_device(id)).await?;
+        }
+    }
+
+    for id in arguments.ids.iter().map(DeviceName::as_str) {
+        let (device, change) = known(client, id, update(client, id, arguments)).await?;
+        print_change(format, &device, change)?;
+    }
+    Ok(())
+}
+
+/// Changes the fields that were given; the others stay, also if they change meanwhile. Returns the
+/// device, and a sentence about what has changed.
+async fn update(
+    client: &Client,
+    id: &str,
     arguments: &UpdateArguments,
 ) -> Result<(DeviceView, String), Failure> {
-    let id = arguments.device.id.as_str();
     let changes = arguments.inventory.changes();
     let Edited {
         mut device,

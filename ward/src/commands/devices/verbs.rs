@@ -37,8 +37,8 @@ pub(crate) enum DeviceVerb {
     /// Enrol a device and make its key `device/ID`; `ward route add` also connects it.
     #[command(alias = "enroll")]
     Add(Box<EnrollArguments>),
-    /// Change a device's inventory or offline allowance; only what is given changes, and '' empties
-    /// a field.
+    /// Change the inventory or offline allowance of devices; only what is given changes, and ''
+    /// empties a field.
     #[command(alias = "update")]
     Edit(Box<UpdateArguments>),
     /// Assign a device to another edge gateway, with its routes.
@@ -165,11 +165,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
             let view = known(client, id, plaintext::run(client, &arguments)).await?;
             print(format, &view).and_then(|()| view.check(&arguments))
         }
-        DeviceVerb::Edit(arguments) => {
-            let id = arguments.device.id.as_str();
-            let (device, change) = known(client, id, update::run(client, &arguments)).await?;
-            print_change(format, &device, change)
-        }
+        DeviceVerb::Edit(arguments) => update::run(client, format, &arguments).await,
         DeviceVerb::OfflineAllowance(arguments) => {
             let id = arguments.device.id.as_str();
             let device = known(client, id, arguments.seconds.set(client, id)).await?;

@@ -4,14 +4,23 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use collector_api::v1::{Finding, Occurrence};
+use common::error::Error;
 use common::reason::Reason;
 use common::text::{counted, first_of};
 use common::time::rfc3339_or_unknown;
-use findings::{Choice, Decided, Findings, Outcome, Scope, decide, end_of_acceptance};
+use findings::{
+    Choice, Decided, Findings, ModelVersion, Outcome, Scope, decide, end_of_acceptance, standing,
+};
+use inventory::phrases::make;
+use inventory::software_version::same_version;
+use inventory::{Snapshot, same_model};
 use kms_client::Client;
 use sys::terminal::visible_value;
 
-use super::values::{FindingNumber, FindingNumbers};
+use super::each;
+use super::standing::Given;
+use super::values::{FindingNumber, FindingNumbers, decision_text};
 use crate::duration::span;
 use crate::error::Failure;
 use crate::output::{Format, Output, print, print_note};
@@ -40,6 +49,12 @@ struct DecisionArguments {
         conflicts_with = "class"
     )]
     device: Vec<String>,
+    /// Only for the devices of this model; may be repeated.
+    #[arg(long, value_name = "MODEL", conflicts_with_all = ["class", "device"])]
+    model: Vec<String>,
+    /// With --model: only for those with this version; '' for those without one.
+    #[arg(long, value_name = "VERSION", requires = "model")]
+    software_version: Option<String>,
     /// Also for later devices of the same class (model, or else fingerprint) and version.
     #[arg(long)]
     class: bool,
@@ -48,8 +63,9 @@ struct DecisionArguments {
 /// An acceptance.
 #[derive(Args, Debug)]
 pub(crate) struct AcceptArguments {
-    #[command(flatten)]
-    finding: FindingNumber,
+    /// Such as F-31, or several: F-31,F-32.
+    #[arg(value_name = "FINDING")]
+    findings: FindingNumbers,
     #[command(flatten)]
     common: DecisionArguments,
     /// When it ends: 90d, or 2027-03-31, which includes that day.
@@ -81,23 +97,59 @@ enum End {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Answer {
+    /// It affects them.
     #[value(alias = "yes")]
     Affected,
+    /// It does not affect them in their present version.
     #[value(aliases = ["no", "not_affected"])]
     NotAffected,
+    /// It is not about their model, in any version.
     #[value(alias = "another_product")]
     AnotherProduct,
+    /// The hospital does not have the product that it names. That also answers later advisories.
+    #[value(alias = "not_ours")]
+    NotOurs,
 }
 
-/// Stores the decision, and has the collector apply it.
-pub(super) async fn run(
-    client: &Client,
-    format: Format,
-    (number, choice): (u64, Choice),
-) -> Result<(), Failure> {
+/// What a person has decided.
+pub(super) struct Entered {
+    numbers: Vec<u64>,
+    /// Its scope depends on the finding.
+    choice: Choice,
+    devices: DecisionArguments,
+    is_standing: bool,
+}
+
+/// Gives each finding a decision of its own, and has the collector apply them.
+pub(super) async fn run(client: &Client, format: Format, entered: Entered) -> Result<(), Failure> {
     let collector = Findings::connect(client).await?;
-    let finding = collector.get(number).await?;
-    let decided = decide(client, &finding, &choice).await.map_err(|error| {
+    let mut inventory = None;
+    if entered.is_standing {
+        inventory = Some(Box::pin(Snapshot::load(client)).await?);
+    }
+
+    let decide_one = async |finding: &Finding| {
+        let choice = Choice {
+            scope: entered.devices.scope(finding)?,
+            ..entered.choice.clone()
+        };
+        let Some(inventory) = &inventory else {
+            return print(format, &store(client, finding, &choice).await?);
+        };
+
+        let given = standing::give(client, inventory, finding, choice.scope, &choice.reason);
+        let given = Given {
+            finding: finding.id(),
+            products: given.await?,
+        };
+        print(format, &given)
+    };
+    each::change(&collector, &entered.numbers, decide_one).await?;
+    Ok(())
+}
+
+async fn store(client: &Client, finding: &Finding, choice: &Choice) -> Result<Decided, Failure> {
+    let decided = decide(client, finding, choice).await.map_err(|error| {
         if error.reason() == Reason::ApprovalRequired && choice.outcome == Outcome::Accepted {
             Failure::from(error).and(format_args!(
                 "on another day, repeat it with --until {}",
@@ -107,76 +159,87 @@ pub(super) async fn run(
             Failure::from(error)
         }
     })?;
-    if let Err(error) = collector.get(number).await {
-        print_note(format_args!(
-            "It is stored, and applies when the collector is back ({error})."
-        ));
-    }
-    print(format, &decided)
-}
 
-/// Each finding gets a decision of its own. All are tried, so that all can be approved at once.
-pub(super) async fn answer(
-    client: &Client,
-    format: Format,
-    arguments: AnswerArguments,
-) -> Result<(), Failure> {
-    let FindingNumbers(numbers) = arguments.findings;
-    let choice = arguments.common.with(match arguments.answer {
-        Answer::Affected => Outcome::Affected,
-        Answer::NotAffected => Outcome::NotAffected,
-        Answer::AnotherProduct => Outcome::AnotherProduct,
-    });
-    if let [number] = numbers[..] {
-        return run(client, format, (number, choice)).await;
+    for former in &decided.replaced {
+        let text = visible_value(&decision_text(former)).into_owned();
+        print_note(format_args!("{}: this replaces {text}", decided.finding));
     }
-
-    let mut unanswered = Vec::new();
-    let mut first_reason = None;
-    for number in numbers {
-        if let Err(failure) = run(client, format, (number, choice.clone())).await {
-            print_note(format_args!("F-{number}: {}", failure.sentence()));
-            unanswered.push(format!("F-{number}"));
-            first_reason.get_or_insert_with(|| failure.reason().clone());
-        }
-    }
-    let Some(reason) = first_reason else {
-        return Ok(());
-    };
-    let sentence = format!(
-        "not answered, for the reasons above: {}",
-        unanswered.join(",")
-    );
-    Err(Failure::new(reason, sentence))
+    Ok(decided)
 }
 
 impl ReopenArguments {
-    pub(super) fn entered(self) -> (u64, Choice) {
-        (self.finding.number, self.common.with(Outcome::Withdrawn))
+    pub(super) fn entered(self) -> Entered {
+        (self.common).with(vec![self.finding.number], Outcome::Withdrawn)
+    }
+}
+
+impl AnswerArguments {
+    pub(super) fn entered(self) -> Entered {
+        let outcome = match self.answer {
+            Answer::Affected => Outcome::Affected,
+            Answer::NotAffected => Outcome::NotAffected,
+            Answer::AnotherProduct | Answer::NotOurs => Outcome::AnotherProduct,
+        };
+        Entered {
+            is_standing: matches!(self.answer, Answer::NotOurs),
+            ..self.common.with(self.findings.0, outcome)
+        }
     }
 }
 
 impl DecisionArguments {
-    fn with(self, outcome: Outcome) -> Choice {
-        let scope = match (self.class, self.device.is_empty()) {
-            (true, _) => Scope::Class,
-            (false, true) => Scope::Finding,
-            (false, false) => Scope::Devices(self.device),
-        };
-        Choice {
+    fn with(self, numbers: Vec<u64>, outcome: Outcome) -> Entered {
+        let choice = Choice {
             outcome,
             until_ms: 0,
             owner: String::new(),
-            reason: self.reason,
-            scope,
+            reason: self.reason.clone(),
+            scope: Scope::Finding,
+        };
+        Entered {
+            numbers,
+            choice,
+            devices: self,
+            is_standing: false,
         }
+    }
+
+    fn scope(&self, finding: &Finding) -> Result<Scope, Failure> {
+        if self.class {
+            return Ok(Scope::Class);
+        }
+        if !self.device.is_empty() {
+            return Ok(Scope::Devices(self.device.clone()));
+        }
+        if self.model.is_empty() {
+            return Ok(Scope::Finding);
+        }
+
+        let mut models = Vec::new();
+        for name in &self.model {
+            let is_meant = |on: &&Occurrence| {
+                let version = self.software_version.as_ref();
+                (same_model(name, &on.model) || same_model(name, &make(&on.vendor, &on.model)))
+                    && version.is_none_or(|it| same_version(it, &on.version))
+            };
+            let mut meant = finding.occurrences.iter().filter(is_meant).peekable();
+            if meant.peek().is_none() {
+                let id = finding.id();
+                return Err(Failure::from(Error::invalid(format!(
+                    "{id} has no such device of {name:?}; `ward finding show {id}` lists its models"
+                ))));
+            }
+            models.extend(meant.map(ModelVersion::of));
+        }
+        Ok(Scope::Models(models))
     }
 }
 
 impl AcceptArguments {
-    pub(super) fn entered(self) -> Result<(u64, Choice), Failure> {
+    pub(super) fn entered(self) -> Result<Entered, Failure> {
         let now_ms = sys::clock::wall_ms();
-        let mut choice = self.common.with(Outcome::Accepted);
+        let mut entered = self.common.with(self.findings.0, Outcome::Accepted);
+        let choice = &mut entered.choice;
         choice.owner = self.owner.unwrap_or_default();
         choice.until_ms = match &self.until {
             End::After(period) => end_of_acceptance(now_ms, *period),
@@ -190,7 +253,7 @@ impl AcceptArguments {
                 }
             }
         };
-        Ok((self.finding.number, choice))
+        Ok(entered)
     }
 }
 

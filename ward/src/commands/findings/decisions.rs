@@ -101,6 +101,9 @@ impl Output for DecisionList {
             let targets: Vec<_> = it.targets.iter().map(target).collect();
 
             let mut decision = match it.until_ms() {
+                0 if it.product.is_some() && it.outcome != Outcome::Withdrawn => {
+                    "not ours".to_owned()
+                }
                 0 => outcome.replace('_', " "),
                 until_ms => format!("{outcome} until {}", day(until_ms)),
             };

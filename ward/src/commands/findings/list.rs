@@ -1,72 +1,42 @@
-//! `ward finding list`.
+//! `ward finding list` and `export`.
 
-use std::collections::HashSet;
-use std::time::Duration;
-
-use clap::{Args, ValueEnum};
+use clap::Args;
 use collector_api::finding::FindingState;
-use collector_api::v1::{Finding, FindingTotals, ListFindingsRequest};
+use collector_api::v1::{Finding, FindingTotals};
 use common::text::{counted, grouped};
 use findings::Findings;
 use findings::limits::REMINDER_DAYS;
+use inventory::Declared;
 use kms_client::Client;
-use kms_client::model::Device;
 use serde::Serialize;
-use strum::IntoEnumIterator;
 
-use super::values::{FindingView, day, others, shortened};
-use crate::duration::span;
-use crate::error::{Failure, Reason};
-use crate::known_device::known;
-use crate::listing::{count_line, is_in_location};
+use super::filter::Filter;
+use super::values::{FindingView, assignment_text, day, others, shortened};
+use crate::error::Failure;
+use crate::listing::count_line;
+use crate::notices::print_plain;
 use crate::output::{Format, Output, print};
+use crate::screen;
+use crate::table_file::WriteArguments;
 use crate::text::Table;
 
 /// Which findings.
 #[derive(Args, Debug)]
 pub(crate) struct ListArguments {
-    /// Only those of this device.
-    #[arg(long, value_name = "ID")]
-    device: Option<String>,
-    /// Only those of a device whose location has this part, such as ICU-2. The count of devices
-    /// includes those elsewhere.
-    #[arg(long, value_name = "TEXT")]
-    location: Option<String>,
-    /// Only those of this rule, such as advisory; may be repeated.
-    #[arg(long, value_name = "RULE", value_delimiter = ',')]
-    rule: Vec<String>,
-    /// Those with devices in this state; may be repeated [default: open].
-    #[arg(long, value_name = "STATE", value_delimiter = ',', group = "states")]
-    state: Vec<State>,
-    /// Those in any state.
-    #[arg(long, group = "states")]
-    all: bool,
-    /// Those with an acceptance that ends within this time, such as 7d; the earliest first.
-    #[arg(long, value_name = "DURATION", value_parser = span, group = "states")]
-    ending: Option<Duration>,
+    #[command(flatten)]
+    filter: Filter,
     /// With --output json, also list the devices of each finding.
     #[arg(long)]
     with_devices: bool,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum State {
-    Open,
-    Accepted,
-    #[value(alias = "not_affected")]
-    NotAffected,
-    Resolved,
-}
-
-impl From<State> for FindingState {
-    fn from(state: State) -> Self {
-        match state {
-            State::Open => Self::Open,
-            State::Accepted => Self::Accepted,
-            State::NotAffected => Self::NotAffected,
-            State::Resolved => Self::Resolved,
-        }
-    }
+/// Which findings, and where to.
+#[derive(Args, Debug)]
+pub(crate) struct ExportArguments {
+    #[command(flatten)]
+    filter: Filter,
+    #[command(flatten)]
+    write: WriteArguments,
 }
 
 /// Prints the findings, and returns the collector's warnings.
@@ -76,42 +46,18 @@ pub(super) async fn run(
     format: Format,
     arguments: &ListArguments,
 ) -> Result<Vec<String>, Failure> {
-    // A mistyped id must not look like a device without findings.
-    if let Some(id) = arguments.device.as_ref().filter(|id| !id.starts_with('?')) {
-        known(client, id, client.describe_device(id)).await?;
-    }
-    let states = arguments.states();
-    let request = ListFindingsRequest {
-        number: 0,
-        device_id: arguments.device.clone().unwrap_or_default(),
-        rules: arguments.rule.clone(),
-        states: states.iter().map(ToString::to_string).collect(),
-        with_occurrences: arguments.with_devices || arguments.location.is_some(),
-        refresh: true,
-    };
-    let mut answer = collector.collector.list_findings(request).await?;
-    if let Some(part) = &arguments.location {
-        let there = devices_in(client, part).await?;
-        answer.findings.retain_mut(|finding| {
-            let is_there = finding
-                .occurrences
-                .iter()
-                .any(|it| there.contains(&it.device_id));
-            finding.occurrences.retain(|_| arguments.with_devices);
-            is_there
-        });
-    }
-    if let Some(within) = arguments.ending {
-        let end_ms = answer
-            .now_ms
-            .saturating_add(within.as_secs().saturating_mul(1_000));
-        answer.findings.retain(|it| it.accepted_until_ms <= end_ms);
-        answer.findings.sort_by_key(|it| it.accepted_until_ms);
-    }
+    let filter = &arguments.filter;
+    let mut answer = filter
+        .select(client, collector, arguments.with_devices)
+        .await?;
+
+    // A pipe has the released columns, unless an option asks for what this one shows.
+    let is_any_assigned = answer.findings.iter().any(|it| it.assignment.is_some());
     let list = FindingList {
         findings: answer.findings.into_iter().map(FindingView::from).collect(),
         totals: answer.totals.unwrap_or_default(),
-        is_only_open: states == [FindingState::Open],
+        is_only_open: filter.states() == [FindingState::Open],
+        has_assignees: filter.is_of_work() || screen::choose(is_any_assigned, false),
     };
     print(format, &list)?;
     if format == Format::Json {
@@ -120,30 +66,21 @@ pub(super) async fn run(
     Ok(answer.warnings)
 }
 
-/// The ids of the devices at a location. A mistyped one must not look like one without findings.
-async fn devices_in(client: &Client, part: &str) -> Result<HashSet<String>, Failure> {
-    let is_there = |device: &Device| {
-        let inventory = device.inventory.as_ref();
-        inventory.is_some_and(|inventory| is_in_location(&inventory.location, part))
-    };
-    let devices = client.list_devices().await?.into_iter();
-    let ids: HashSet<_> = devices.filter(is_there).map(|device| device.id).collect();
-    if ids.is_empty() {
-        let sentence = "no device has this location: see `ward device list --declared`";
-        return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
-    }
-    Ok(ids)
-}
-
-impl ListArguments {
-    fn states(&self) -> Vec<FindingState> {
-        match (&*self.state, self.ending, self.all) {
-            ([], Some(_), _) => vec![FindingState::Accepted],
-            ([], None, true) => FindingState::iter().collect(),
-            ([], None, false) => vec![FindingState::Open],
-            (states, ..) => states.iter().map(|it| FindingState::from(*it)).collect(),
+pub(super) async fn export(client: &Client, arguments: &ExportArguments) -> Result<(), Failure> {
+    let filter = &arguments.filter;
+    let collector = Findings::connect(client).await?;
+    let mut answer = filter.select(client, &collector, true).await?;
+    if let Some(there) = filter.devices_at_location(client).await? {
+        for finding in &mut answer.findings {
+            finding
+                .occurrences
+                .retain(|on| there.contains(&on.device_id));
         }
     }
+
+    let declared = Box::pin(Declared::load(client)).await?;
+    answer.warnings.iter().for_each(print_plain);
+    (arguments.write).print(&findings::export::csv(&answer.findings, &declared))
 }
 
 #[derive(Serialize)]
@@ -154,17 +91,26 @@ struct FindingList {
     totals: FindingTotals,
     #[serde(skip)]
     is_only_open: bool,
+    #[serde(skip)]
+    has_assignees: bool,
 }
 
 impl Output for FindingList {
     fn text(&self) -> String {
         if self.findings.is_empty() {
             let open = if self.is_only_open { "open " } else { "" };
-            return format!("No {open}findings in what Ward has seen.\n{}", self.notes());
+            let such = if self.has_assignees { "such " } else { "" };
+            return format!(
+                "No {such}{open}findings in what Ward has seen.\n{}",
+                self.notes()
+            );
         }
         let mut heading = vec!["ID", "WORST", "FINDING", "DEVICES", "WHY"];
         if !self.is_only_open {
             heading.insert(4, "STATE");
+        }
+        if self.has_assignees {
+            heading.insert(heading.len() - 1, "ASSIGNEE");
         }
         let mut table = Table::new(&heading);
         for FindingView { id, finding } in &self.findings {
@@ -175,6 +121,9 @@ impl Output for FindingList {
             };
             let mut cells = vec![id.clone(), finding.worst.clone(), title, devices];
             cells.extend((!self.is_only_open).then(|| state_text(finding)));
+            if self.has_assignees {
+                cells.push(finding.assignment.iter().map(assignment_text).collect());
+            }
             table.row(cells.into_iter().chain([why(finding)]));
         }
         let count = self.findings.len();

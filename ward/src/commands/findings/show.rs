@@ -1,11 +1,15 @@
 //! `ward finding show`.
 
+use std::collections::BTreeMap;
+
 use collector_api::finding::{FindingState, QUESTION, UNRATED};
-use collector_api::v1::{FindingAdvisory, Occurrence};
-use findings::Findings;
+use collector_api::v1::{ExploitedFamily, Finding, FindingAdvisory, Occurrence};
+use common::text::counted;
+use findings::{Findings, ModelVersion, plain};
+use inventory::phrases::make;
 use sys::terminal::visible_value;
 
-use super::values::{FindingView, day, others, shortened};
+use super::values::{FindingView, assignment_text, day, decision_text, others, shortened};
 use crate::error::Failure;
 use crate::listing::count_line;
 use crate::output::{Format, Output, print};
@@ -19,60 +23,20 @@ pub(super) async fn run(collector: &Findings, format: Format, number: u64) -> Re
 impl Output for FindingView {
     fn text(&self) -> String {
         let Self { id, finding } = self;
-        let mut lines = vec![
-            (
-                "Finding",
-                format!(
-                    "{id}, {}: {}{}",
-                    finding.worst,
-                    finding.title,
-                    others(finding)
-                ),
-            ),
-            ("Rule", finding.rule.clone()),
-            (
-                "State",
-                format!(
-                    "{}, found {}",
-                    finding.state.replace('_', " "),
-                    day(finding.since_ms)
-                ),
-            ),
-        ];
-        if let Some(it) = &finding.advisory {
-            lines.push((
-                "Advisory",
-                format!("{} ({}) {}", it.title, it.publisher, it.url),
-            ));
-        }
-        let entries = distinct(finding.occurrences.iter().map(|it| it.entry.clone()));
-        lines.extend(
-            entries
-                .into_iter()
-                .map(|entry| ("Entry", format!("\"{entry}\""))),
-        );
-        let remedies = finding.occurrences.iter().map(|on| match &*on.remedy {
-            "" => String::new(),
-            own => format!("On {} {}: {own}", on.model, on.version),
-        });
-        lines.push(("To do", finding.remedy.clone()));
-        lines.extend(distinct(remedies).into_iter().map(|text| ("To do", text)));
-        lines.extend(
-            distinct(decisions(&finding.occurrences))
-                .into_iter()
-                .map(|text| ("Decision", text)),
-        );
         let line = |(name, text): &(&str, String)| {
             format!("{name:<9} {}\n", visible_value(text.trim_end()))
         };
+        let lines = [about(finding), work(finding)].concat();
         let mut text: String = lines.iter().map(line).collect();
         text.extend(finding.advisory.iter().map(vulnerabilities));
+        text.extend(finding.exploited_family.iter().map(of_family));
         text += &devices(&finding.occurrences);
+
         if finding.state() == Some(FindingState::Open) {
             text += &match &*finding.rule {
                 QUESTION => format!(
-                    "To answer: ward finding answer {id} affected|not-affected|another-product \
-                     --reason …\n"
+                    "To answer: ward finding answer {id} \
+                     affected|not-affected|another-product|not-ours [--model …] --reason …\n"
                 ),
                 _ => format!("To accept it: ward finding accept {id} --until 90d --reason …\n"),
             };
@@ -81,18 +45,101 @@ impl Output for FindingView {
     }
 }
 
+/// What is found, as lines with a name.
+fn about(finding: &Finding) -> Vec<(&'static str, String)> {
+    let Finding { worst, title, .. } = finding;
+    let state = finding.state.replace('_', " ");
+    let mut lines = vec![
+        (
+            "Finding",
+            format!("{}, {worst}: {title}{}", finding.id(), others(finding)),
+        ),
+        ("Rule", finding.rule.clone()),
+        ("State", format!("{state}, found {}", day(finding.since_ms))),
+    ];
+    if let Some(it) = &finding.advisory {
+        let text = format!("{} ({}) {}", it.title, it.publisher, it.url);
+        lines.push(("Advisory", text));
+    }
+    let entries = distinct(finding.occurrences.iter().map(|it| it.entry.clone()));
+    lines.extend(
+        entries
+            .into_iter()
+            .map(|entry| ("Entry", format!("\"{entry}\""))),
+    );
+    if finding.rule == QUESTION {
+        lines.extend(of_question(finding));
+    }
+    lines
+}
+
+/// What to do, who does it, and what was decided.
+fn work(finding: &Finding) -> Vec<(&'static str, String)> {
+    let remedies = finding.occurrences.iter().map(|on| match &*on.remedy {
+        "" => String::new(),
+        own => format!("On {} {}: {own}", on.model, on.version),
+    });
+    let mut lines = vec![("To do", finding.remedy.clone())];
+    lines.extend(distinct(remedies).into_iter().map(|text| ("To do", text)));
+    lines.extend(
+        distinct(decisions(&finding.occurrences))
+            .into_iter()
+            .map(|text| ("Decision", text)),
+    );
+    lines.extend(
+        finding
+            .assignment
+            .iter()
+            .map(|it| ("Assignee", assignment_text(it))),
+    );
+    lines
+}
+
 fn decisions(occurrences: &[Occurrence]) -> impl Iterator<Item = String> {
     let decisions = occurrences.iter().filter_map(|it| it.decision.as_ref());
-    decisions.map(|decision| {
-        let outcome = decision.outcome.replace('_', " ");
-        let until = (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
-        let until = until.unwrap_or_default();
-        let when = day(decision.written_ms);
-        format!(
-            "{outcome}{until}, by {} on {when}, owner {}: {}",
-            decision.author, decision.owner, decision.reason
+    decisions.map(decision_text)
+}
+
+/// What a question is about: the advisory's products, and the hospital's models.
+fn of_question(finding: &Finding) -> Vec<(&'static str, String)> {
+    let listed = finding.occurrences.iter().flat_map(|on| &on.products);
+    let products = distinct(listed.map(|it| make(&it.vendor, &it.name)));
+
+    let mut models = BTreeMap::<_, u64>::new();
+    for on in finding
+        .occurrences
+        .iter()
+        .filter(|on| !on.is(FindingState::Resolved))
+    {
+        *models.entry((ModelVersion::of(on), &on.state)).or_default() += 1;
+    }
+    let models = models.into_iter().map(|((it, state), count)| {
+        let name = make(&it.vendor, &it.model);
+        let devices = counted(count, "device");
+        let state = state.replace('_', " ");
+        (
+            "Model",
+            format!("{name} \"{}\": {devices}, {state}", it.version),
         )
-    })
+    });
+    products
+        .into_iter()
+        .map(|it| ("Product", it))
+        .chain(models)
+        .collect()
+}
+
+fn of_family(family: &ExploitedFamily) -> String {
+    let examples = FindingAdvisory {
+        vulnerabilities: family.examples.clone(),
+        ..FindingAdvisory::default()
+    };
+    let sentence = plain::exploitation(family);
+    format!(
+        "\n{} For example:{}",
+        visible_value(&sentence),
+        vulnerabilities(&examples)
+    )
 }
 
 /// The texts that are not empty, each once.

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use clap::Args;
 use collector_api::finding::{QUESTION, parse_number};
-use collector_api::v1::Finding;
+use collector_api::v1::{Assignment, DecisionInForce, Finding};
 use serde::Serialize;
 
 use crate::screen;
@@ -72,4 +72,31 @@ pub(super) fn shortened(text: &str, chars_max: usize) -> String {
     } else {
         text.to_owned()
     }
+}
+
+/// Such as `ana, due 2027-03-31`.
+pub(super) fn assignment_text(assignment: &Assignment) -> String {
+    let assignee = match &*assignment.assignee {
+        "" => "nobody",
+        name => name,
+    };
+    match &*assignment.due {
+        "" => assignee.to_owned(),
+        due => format!("{assignee}, due {due}"),
+    }
+}
+
+pub(super) fn decision_text(decision: &DecisionInForce) -> String {
+    let outcome = if decision.is_standing {
+        "not ours".to_owned()
+    } else {
+        decision.outcome.replace('_', " ")
+    };
+    let until = (decision.until_ms != 0).then(|| format!(" until {}", day(decision.until_ms)));
+    let until = until.unwrap_or_default();
+    let when = day(decision.written_ms);
+    format!(
+        "{outcome}{until}, by {} on {when}, owner {}: {}",
+        decision.author, decision.owner, decision.reason
+    )
 }

@@ -27,7 +27,7 @@ pub(crate) enum ModelVerb {
     Remove(ModelName),
     /// Write a CSV file with one row for each model, to fill in and import.
     Export(WriteArguments),
-    /// Read a list with one row for each model. An empty cell changes nothing.
+    /// Read a list with one row for each model. An empty cell changes nothing, and names are added.
     Import(ImportArguments),
 }
 

@@ -53,7 +53,7 @@ pub(super) async fn run(global: &GlobalOptions, verb: ModelVerb) -> Result<(), F
             let emptied = Profile::new(&profile.vendor, &profile.model);
             print(format, &inventory.listed(emptied))
         }
-        ModelVerb::Export(arguments) => arguments.print(&inventory.list().csv()),
+        ModelVerb::Export(arguments) => arguments.print(&model::csv(&inventory.list().0)),
         ModelVerb::Import(arguments) => {
             Box::pin(import(client, format, inventory, &arguments)).await
         }
@@ -89,6 +89,7 @@ async fn import(
     let changed = plan.changed.into_iter().map(|it| inventory.listed(it));
     let imported = Imported {
         changed: ModelList(changed.collect()),
+        replaced: plan.replaced,
         dry_run: arguments.dry_run,
         account: plan.account,
     };

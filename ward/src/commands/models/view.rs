@@ -2,6 +2,7 @@
 
 use common::text::{counted_ungrouped, first_of};
 use inventory::Field;
+use inventory::import::{Change, Replaced};
 use inventory::model::{ListedModel, title};
 use serde::Serialize;
 use spreadsheet::Account;
@@ -19,21 +20,19 @@ pub(super) struct ModelList<'a>(pub(super) Vec<ListedModel<'a>>);
 #[derive(Serialize)]
 pub(super) struct Imported<'a> {
     pub(super) changed: ModelList<'a>,
+    pub(super) replaced: Vec<Replaced>,
     pub(super) dry_run: bool,
     pub(super) account: Account,
 }
 
 impl ModelList<'_> {
-    pub(super) fn csv(&self) -> String {
-        let header = columns().map(str::to_owned).collect();
-        spreadsheet::write::table(std::iter::once(header).chain(self.0.iter().map(cells)))
-    }
-
     fn table(&self) -> String {
-        let heading = Vec::from_iter(columns().map(|name| name.replace('_', " ").to_uppercase()));
+        let heading = Vec::from_iter(
+            ListedModel::columns().map(|name| name.replace('_', " ").to_uppercase()),
+        );
         let mut table = Table::new(&Vec::from_iter(heading.iter().map(String::as_str)));
         for model in &self.0 {
-            table.row(cells(model));
+            table.row(model.cells());
         }
         table.text()
     }
@@ -71,24 +70,19 @@ impl Output for Imported<'_> {
             "changed"
         };
 
-        format!("{table}{account}{models} {verb}\n")
+        let replaced = String::from_iter(self.replaced.iter().map(|it| {
+            let Change {
+                field,
+                before,
+                after,
+            } = &it.change;
+            let field = field.spaced_name();
+            let line = format!("{}: the {field} {after} replaces {before}", it.model);
+            format!("{}\n", visible_value(&line))
+        }));
+
+        format!("{table}{replaced}{account}{models} {verb}\n")
     }
-}
-
-fn columns() -> impl Iterator<Item = &'static str> {
-    ["vendor", "model", "devices"]
-        .into_iter()
-        .chain(Field::OF_MODEL.map(Field::as_str))
-}
-
-fn cells(ListedModel { profile, devices }: &ListedModel<'_>) -> Vec<String> {
-    let mut cells = vec![
-        profile.vendor.clone(),
-        profile.model.clone(),
-        devices.len().to_string(),
-    ];
-    cells.extend(Field::OF_MODEL.map(|field| profile.get(field).to_owned()));
-    cells
 }
 
 const DEVICES_SHOWN: usize = 10;

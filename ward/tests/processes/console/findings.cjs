@@ -133,12 +133,13 @@ async function findingsSayWhatIsWrongAndWhere({ page }) {
   const shows = (text) =>
     waitFor(String(text), async () => text.test((await rows.allInnerTexts()).join("\n")));
   await shows(/^Critical.*Someone who reaches the device over the network could read its data/s);
+  await page.getByRole("searchbox").fill("a-4711");
+  await shows(/^Exploited elsewhere(?!.*ACME-1).*ICU-2 \(1\).*pump-1, pump-2, pump-3/s);
   const download = page.waitForEvent("download");
   await page.getByRole("button", { name: "Export patch work list" }).click();
   const csv = fs.readFileSync(await (await download).path(), "utf8");
   assert.match(csv, /^\ufeffworst,device,.*\nKEV,pump-2,A-4711,/s);
-  await page.getByRole("searchbox").fill("a-4711");
-  await shows(/^Exploited elsewhere(?!.*ACME-1).*ICU-2 \(1\).*pump-1, pump-2, pump-3/s);
+  assert.doesNotMatch(csv, /ACME-1/);
   await page.getByRole("searchbox").fill("");
   await shows(/ACME-1/);
   await page.getByRole("combobox", { name: "Location" }).selectOption("ICU-2");
@@ -203,6 +204,7 @@ async function aSelectedDeviceIsAcceptedAndMarkupStaysText(shared) {
   assert.equal(await page.locator("#planted, main img, [href^=javascript]").count(), 0);
   await checkAccessibility(page);
   await page.getByRole("link", { name: "Findings", exact: true }).click();
+  await page.getByText("Acceptances that end soon: 1").click();
   await page.getByText(`is accepted until ${day}`).waitFor();
 }
 
@@ -256,8 +258,9 @@ async function anAnsweredQuestionIsAFindingOnTheDevicesPage({ page }) {
 }
 
 async function advisoriesLeadToTheirFindings({ page, id }) {
+  await page.getByRole("link", { name: "Feeds", exact: true }).click();
+  await page.getByRole("table", { name: "Feeds" }).getByText("3 advisories up to").waitFor();
   await page.getByRole("link", { name: "Advisories", exact: true }).click();
-  await page.getByRole("region", { name: "Feeds" }).getByText("3 advisories up to").waitFor();
   await page.getByRole("cell", { name: MARKUP }).waitFor();
   assert.equal(await page.locator("#planted, main img, [href^=javascript]").count(), 0);
   await checkAccessibility(page);
@@ -388,6 +391,38 @@ async function aCaseIsOpenedAnsweredAndContained(shared) {
   assert.deepEqual(page.problems, []);
 }
 
+async function aCaseIsReleasedAndClosedOnlyAfterItsSteps({ page, caseId: id, running }) {
+  const dialog = page.getByRole("dialog");
+  const press = (name) => dialog.getByRole("button", { name, exact: true }).click();
+  await page.goto(`${running.origin}/#/case?id=${id}`);
+  await page.getByRole("button", { name: "Close…" }).click();
+  await press("Close the case");
+  await dialog.getByText("has steps left").waitFor();
+  await press("Cancel");
+
+  await page.getByRole("button", { name: "Release…" }).click();
+  await press("Release");
+  await dialog.getByText("pump-1 stays").waitFor();
+  await press("Close");
+  await page.getByRole("button", { name: "Release…" }).click();
+  await dialog.getByLabel("Also those whose checks have not passed").check();
+  await dialog.getByLabel("Reason").fill("needed on the ward");
+  await checkAccessibility(page);
+  await press("Release");
+  await dialog.getByText("Returned, under observation: pump-1, pump-2").waitFor();
+  await press("Close");
+  assert.match(await ward("device show pump-1"), /observe/);
+
+  const { steps } = await wardJson(`case show ${id}`);
+  const isLeft = (it) => ["open", "failed", "unknown"].includes(it.state);
+  for (const step of steps.filter(isLeft)) await ward(`case skip ${id} ${step.id} --reason test`);
+  await page.getByRole("button", { name: "Close…" }).click();
+  await press("Close the case");
+  await dialog.getByText("Still under its order: pump-1 (observe), pump-2 (observe)").waitFor();
+  await press("Close");
+  assert.ok((await wardJson(`case show ${id}`)).closed_ms > 0);
+}
+
 async function aViewerSeesOnlyTheSummaryOfTheCase({ browser, caseId: id }) {
   const identity = await support.operator("wall", "viewer");
   const running = await support.startConsole("--no-browser", "--data-dir", identity);
@@ -447,10 +482,11 @@ async function severalFindingsAreAcceptedExceptOneThatHasChanged({ page }) {
   const [monitors, scanner] = [await open(page, "ACME-1"), await open(page, "CVE-2024-1003")];
   const dialog = page.getByRole("dialog");
   await page.getByRole("link", { name: "Findings", exact: true }).click();
-  await page.getByRole("button", { name: "Decide about several…" }).click();
-  for (const id of [monitors, scanner]) await dialog.getByLabel(`${id}:`).check();
-  const line = dialog.locator(".choice", { hasText: `${scanner}:` });
-  assert.match(await line.innerText(), /1 device/);
+  for (const id of [monitors, scanner]) {
+    await page.getByRole("checkbox", { name: `Select ${id}`, exact: true }).check();
+  }
+  await page.getByRole("button", { name: "Decide…" }).click();
+  await dialog.getByRole("radio", { name: /^Accept/ }).check();
   await dialog.getByText("1 × Acme Sonoline").waitFor();
   await dialog.getByText("60 × Acme Cardiovista").waitFor();
   await dialog.getByLabel("Reason").fill("behind the gateway");
@@ -526,6 +562,7 @@ support.run(
   theReportIsTheSameOnThePageInItsFilesAndFromTheTool,
   aCaseIsOpenedAnsweredAndContained,
   aViewerSeesOnlyTheSummaryOfTheCase,
+  aCaseIsReleasedAndClosedOnlyAfterItsSteps,
   anInstalledPatchResolvesTheFindingOfItsDevice,
   severalFindingsAreAcceptedExceptOneThatHasChanged,
   aListIsImportedOnlyAsItsPreviewShowedIt,

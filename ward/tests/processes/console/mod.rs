@@ -64,3 +64,9 @@ fn people_log_in_at_the_provider_and_change_only_under_their_own_certificates() 
 fn a_person_decides_about_findings_by_click_and_reads_the_report() {
     run("findings.cjs");
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_person_hands_findings_on_and_answers_questions_without_the_tool() {
+    run("queue.cjs");
+}

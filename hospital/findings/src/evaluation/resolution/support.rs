@@ -29,6 +29,8 @@ pub(super) fn has_ended(rule: Rule, case: &Case<'_>, row: &Row) -> Status {
 mod tests {
     use common::time::DAY_MS;
     use inventory::Field::{self, EndOfSupport, OperatingSystem};
+    use inventory::Profile;
+    use serde_json::json;
 
     use crate::evaluation::testing::{Site, assert_resolved, assert_unresolved};
 
@@ -89,6 +91,70 @@ mod tests {
         site.elapsed_ms = DAY_MS;
         assert_resolved(&site.history(), "moved to another finding");
         assert_eq!(found(&site), "support-ending low, end-of-support high");
+    }
+
+    /// A device and its model, each with a value of one field.
+    fn site_with_model(field: Field, own: &str, of_model: &str) -> Site {
+        let mut site = Site::default();
+        site.controls.has_device_documents = true;
+        let profile = json!({"vendor": "Norvane", "model": "Lumera", field.as_str(): of_model});
+        let profile: Profile = serde_json::from_value(profile).unwrap();
+
+        let row = site.enroll("ct-1", "Lumera", "1");
+        row.declared.set(field, own);
+        row.profile = Some(profile.into());
+        site.evaluate();
+        site
+    }
+
+    #[test]
+    fn a_system_that_is_not_understood_is_no_better_than_that_of_the_model() {
+        for (own, of_model, expected, unknown) in [
+            ("embedded", "Windows XP", "end-of-support high", 0),
+            ("Windows", "Windows XP", "end-of-support high", 0),
+            ("embedded", "Windows 10 LTSC 2019", "", 1),
+            ("Windows", "Windows 10 LTSC 2019", "unclear-system ask", 1),
+            ("Windows 10 LTSC 2019", "Windows XP", "", 0),
+        ] {
+            let site = site_with_model(OperatingSystem, own, of_model);
+            assert_eq!(found(&site), expected, "{own}, {of_model}");
+            assert_eq!(site.register.totals.unknown_system_devices, Some(unknown));
+        }
+    }
+
+    #[test]
+    fn a_later_end_than_that_of_the_model_counts_once_it_is_confirmed() {
+        let mut site = site_with_model(EndOfSupport, "2099-12-31", "2020-01-01");
+        assert_eq!(found(&site), "end-of-support high");
+
+        site.row("ct-1").declared.confirm_end_of_support();
+        assert_resolved(&site.history(), "2099-12-31");
+
+        site.row("ct-1").declared.set(EndOfSupport, "2098-12-31");
+        assert!(site.history().contains("reopened"));
+    }
+
+    #[test]
+    fn only_a_system_without_support_has_the_exploited_weaknesses_of_its_family() {
+        let entry = json!({"cveID": "CVE-2017-0144", "dateAdded": "2022-02-10",
+                           "vendorProject": "Microsoft", "product": "SMBv1"});
+        let catalog = json!({"catalogVersion": "2024.01.02", "count": 1,
+                             "dateReleased": "2024-01-02T00:00:00Z", "vulnerabilities": [entry]});
+
+        for (system, expected, exploited, unchecked) in [
+            ("Windows XP", "end-of-support KEV", 1, 0),
+            ("Ubuntu 14.04", "end-of-support high", 0, 1),
+            ("Windows 10 LTSC 2019", "", 0, 1),
+        ] {
+            let mut site = site_with(OperatingSystem, system);
+            site.add(&catalog.to_string());
+            site.evaluate();
+
+            let totals = &site.register.totals;
+            assert_eq!(found(&site), expected, "{system}");
+            assert_eq!(totals.exploited_devices, exploited, "{system}");
+            assert_eq!(totals.unchecked_system_devices, Some(unchecked), "{system}");
+        }
     }
 
     #[test]

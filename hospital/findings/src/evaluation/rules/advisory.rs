@@ -1,23 +1,49 @@
 //! Devices that an advisory affects, and those about which a person is asked.
 
+use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use advisories::{Advisory, Assessment, Catalog, Product, Remedy, Verdict, Vulnerability};
 use collector_api::finding::QUESTION;
-use collector_api::v1::{FindingAdvisory, FindingVulnerability};
+use collector_api::v1::{
+    DecisionInForce, FindingAdvisory, FindingVulnerability, ListedProduct, Occurrence,
+};
 use inventory::{Row, Snapshot};
 use ring::digest::{SHA256, digest};
 
 use crate::decision::Outcome;
-use crate::evaluation::detection::{AdvisoryDetection, Detection, Input};
+use crate::evaluation::detection::{AdvisoryDetection, Detection, Input, Question};
 use crate::evaluation::product;
 use crate::evaluation::rating::Scores;
+use crate::limits::STANDING_PRODUCTS_MAX;
 use crate::patch::PatchState;
 
 /// An assessment other than "not affected", with the scores of its vulnerabilities and the
 /// product that it is about.
 type Match = (Assessment, Arc<FindingAdvisory>, Remedy, Product);
+
+/// What all advisories say about a device.
+struct Assessed {
+    matches: Vec<Match>,
+    /// The ids of the advisories that have a verdict on it, and of the vulnerabilities of
+    /// `matches`.
+    ids: HashSet<String>,
+}
+
+impl Assessed {
+    fn covers(&self, other: &Assessment) -> bool {
+        self.ids.contains(&other.advisory.id)
+    }
+}
+
+/// Where a device has the vulnerabilities of a finding that it has left.
+pub(crate) enum Successor {
+    /// Under the CVE record or advisory with this id.
+    Other(String),
+    /// In the question about the same advisory.
+    Question,
+}
 
 /// What a device may be.
 #[derive(PartialEq, Eq, Hash)]
@@ -53,26 +79,67 @@ pub fn matched_products(snapshot: &Snapshot) -> HashSet<Product> {
 }
 
 pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
+    let answered = answered_advisories(input);
     let mut known = HashMap::new();
     let mut detections = Vec::new();
     for row in input.devices() {
-        let matches = known.entry(Products::of(row));
-        let matches = matches.or_insert_with_key(|products| assess(input, products));
-        detections.extend(matches.iter().map(|it| detection(input, row, it)));
+        let assessed = known.entry(Products::of(row));
+        let assessed = assessed.or_insert_with_key(|products| assess(input, products));
+        detections.extend(assessed.matches.iter().map(|it| detection(input, row, it)));
+
+        let device = LazyCell::new(|| product::occurrence(row));
+        for unrelated in answered.iter().filter(|(it, ..)| !assessed.covers(it)) {
+            if affirmation(input, unrelated.1.subject(), &device).is_some() {
+                detections.push(detection(input, row, unrelated));
+            }
+        }
     }
     detections
 }
 
+/// A question about each advisory of which somebody has answered "affected". That answer outlasts
+/// the resemblance that raised the question, which a later version of Ward may no longer see.
+fn answered_advisories(input: &Input<'_>) -> Vec<Match> {
+    let subjects = input.decisions.answered_as_affecting();
+    if subjects.is_empty() {
+        return Vec::new();
+    }
+
+    let is_answered = |advisory: &&Arc<Advisory>| {
+        let subject = match input.identities.qualified_id(advisory) {
+            qualified if qualified.is_empty() => advisory.id.clone(),
+            qualified => qualified,
+        };
+        !advisory.withdrawn && subjects.contains(&*subject)
+    };
+    let answered = input.catalog.advisories().iter().filter(is_answered);
+    let matches = answered.map(|advisory| {
+        let found = Assessment::question(advisory, String::new());
+        let scored = Arc::new(score(input, &found));
+        (found, scored, Remedy::default(), Product::default())
+    });
+    matches.collect()
+}
+
+/// The answer "affected" to a question, if it is in force.
+fn affirmation(input: &Input<'_>, subject: &str, on: &Occurrence) -> Option<DecisionInForce> {
+    let answer = input.decisions.latest(QUESTION, subject, on);
+    answer.filter(|it| Outcome::Affected.is_of(it))
+}
+
 /// For each advisory, the worst verdict on any of the products.
-fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
+fn assess(input: &Input<'_>, products: &Products) -> Assessed {
     let Products {
         own,
         stated,
         of_images,
     } = products;
     let mut all = Vec::new();
+    let mut ids = HashSet::new();
     for product in own.iter().chain(of_images) {
         let mut assessments = input.catalog.assess(product);
+        let verdicts = assessments.iter().filter(|found| !found.needs_name);
+        ids.extend(verdicts.map(|found| found.advisory.id.clone()));
         // The rule `unnamed-model` asks for the name, once for all advisories.
         assessments.retain(|found| found.verdict != Verdict::NotAffected && !found.needs_name);
         for mut found in assessments {
@@ -94,16 +161,25 @@ fn assess(input: &Input<'_>, products: &Products) -> Vec<Match> {
         let is_same = later.advisory.is_same(&first.advisory);
         if is_same && later.verdict == first.verdict {
             first.vulnerabilities.append(&mut later.vulnerabilities);
+            first.add_products_of(later);
         }
         is_same
     });
     remove_repeated(&mut all);
+    for (found, _) in &all {
+        ids.insert(found.advisory.id.clone());
+        ids.extend(found.vulnerability_ids().map(str::to_owned));
+    }
+
     let scored = all.into_iter().map(|(found, product)| {
         let advisory = Arc::new(score(input, &found));
         let remedy = found.remedy();
         (found, advisory, remedy, product.clone())
     });
-    scored.collect()
+    Assessed {
+        matches: scored.collect(),
+        ids,
+    }
 }
 
 /// Leaves one finding for a CVE that a record and an advisory have: that of the advisory, unless
@@ -136,15 +212,19 @@ fn remove_repeated(all: &mut Vec<(Assessment, &Product)>) {
     });
 }
 
-/// The CVE record or advisory under which a device now has the vulnerabilities of `former`.
-pub(crate) fn successor(input: &Input<'_>, row: &Row, former: &Advisory) -> Option<String> {
+/// Where a device now has the vulnerabilities of `former`.
+pub(crate) fn successor(input: &Input<'_>, row: &Row, former: &Advisory) -> Option<Successor> {
     let is_former = |id: &str| former.vulnerabilities.iter().any(|listed| listed.id == id);
-    let matches = assess(input, &Products::of(row));
-    let (found, ..) = matches.iter().find(|(found, ..)| {
-        found.advisory.is_cve_record() != former.is_cve_record()
-            && found.vulnerability_ids().any(is_former)
-    })?;
-    Some(found.advisory.id.clone())
+    let Assessed { matches, .. } = assess(input, &Products::of(row));
+    matches.iter().find_map(|(found, ..)| {
+        if found.advisory.is_same(former) {
+            return (found.verdict == Verdict::Ask).then_some(Successor::Question);
+        }
+
+        let has_replaced = found.advisory.is_cve_record() != former.is_cve_record()
+            && found.vulnerability_ids().any(is_former);
+        has_replaced.then(|| Successor::Other(found.advisory.id.clone()))
+    })
 }
 
 /// A vulnerability of an advisory, with what the other feeds say of it.
@@ -209,30 +289,25 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
             PatchState::None
         },
         unfixed: unfixed.cloned().collect(),
-        is_question: false,
-        match_digest: String::new(),
+        question: None,
         answer: None,
     };
-    let mut subject = advisory.subject().to_owned();
     let mut title = String::new();
     let mut why = assessment.reason.clone();
     let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
     if assessment.verdict == Verdict::Ask {
         // This has no digest, so "another product" never overrides the answer "affected".
-        let occurrence = product::occurrence(row);
-        let answer = input
-            .decisions
-            .latest(QUESTION, advisory.subject(), &occurrence);
-        matched.answer = answer.filter(|it| Outcome::Affected.is_of(it));
-        matched.is_question = matched.answer.is_none();
+        let occurrence = Occurrence {
+            vulnerability_ids: assessment.vulnerability_ids().map(str::to_owned).collect(),
+            ..product::occurrence(row)
+        };
+        matched.answer = affirmation(input, advisory.subject(), &occurrence);
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
         } else {
-            matched.match_digest = match_digest(assessment, product);
-            let vendor = &product.vendor;
+            matched.question = Some(question(assessment, product));
             let model = &product.model;
             let version = &occurrence.version;
-            subject += &format!(" {vendor} {model} {version}").to_lowercase();
             title = match &**version {
                 "" => format!("{model} without a version? ({})", advisory.id),
                 _ => format!("{model} \"{version}\"? ({})", advisory.id),
@@ -245,7 +320,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
     }
     Detection {
         row,
-        subject,
+        subject: advisory.subject().to_owned(),
         title,
         severity: Scores::of(&advisory.vulnerabilities).severity(),
         why,
@@ -253,18 +328,47 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         remedy,
         since_ms: 0,
         advisory: Some(matched),
+        exploited_family: None,
     }
 }
 
-/// It changes with the advisory's file and with any name of the product, but not with its version.
-fn match_digest(assessment: &Assessment, product: &Product) -> String {
-    let names = [&product.vendor, &product.model]
-        .into_iter()
-        .chain(&product.other_names);
+fn question(assessment: &Assessment, product: &Product) -> Question {
+    let advisory = &assessment.advisory;
+    let of_file = match_digest(advisory.checksum(), product, &product.other_names);
+    let (match_digest, released_match_digest) = match advisory.products_checksum() {
+        Some(checksum) => {
+            let names = &assessment.concerned_names;
+            (match_digest(checksum, product, names), of_file)
+        }
+        None => (of_file, String::new()),
+    };
+
+    // A part of them would let standing answers hide what the rest asks.
+    let has_few = assessment.products.len() <= STANDING_PRODUCTS_MAX;
+    let products = assessment
+        .products
+        .iter()
+        .filter(|_| has_few)
+        .map(|listed| ListedProduct {
+            vendor: listed.vendor.clone(),
+            name: listed.name.clone(),
+        });
+    Question {
+        model: product.model.clone(),
+        match_digest,
+        released_match_digest,
+        products: products.collect(),
+    }
+}
+
+/// It changes with the checksum and with any of these names, but not with the product's version.
+fn match_digest(checksum: u32, product: &Product, other_names: &[String]) -> String {
+    let names = [&product.vendor, &product.model].into_iter();
+    let names = names.chain(other_names);
     let mut names: Vec<String> = names.map(|name| name.trim().to_lowercase()).collect();
     names.sort();
 
-    let text = format!("{}\n{}", assessment.advisory.checksum(), names.join("\n"));
+    let text = format!("{checksum}\n{}", names.join("\n"));
     hex::encode(&digest(&SHA256, text.as_bytes()).as_ref()[..DIGEST_BYTES])
 }
 

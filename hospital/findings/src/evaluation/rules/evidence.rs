@@ -25,6 +25,7 @@ pub(super) fn detection<'a>(
         remedy: remedy.to_owned(),
         since_ms: 0,
         advisory: None,
+        exploited_family: None,
     }
 }
 

@@ -46,7 +46,14 @@ impl Question {
     }
 
     pub(in crate::evaluation) fn answer(&self, row: &Row) -> Option<Mds2Answer> {
-        Mds2Answer::parse(row.own_or_of_model(self.field))
+        let own = Mds2Answer::parse(row.declared.get(self.field));
+        let of_model = Mds2Answer::parse(row.of_model(self.field));
+
+        // A reference to notes is no better answer than the model's no.
+        if own == Some(Mds2Answer::SeeNotes) && of_model == Some(Mds2Answer::No) {
+            return of_model;
+        }
+        own.or(of_model)
     }
 
     /// The severity on this device, and the reason for it.

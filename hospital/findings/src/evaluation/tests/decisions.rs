@@ -136,7 +136,7 @@ fn a_question_is_answered_once_for_a_model_and_version() {
     site.advise("NV-1", "Dosimax", &[("CVE-2024-1001", 7.5)]);
     site.enroll("a", "Dosimax", "autumn");
     site.enroll("b", "Dosimax", "spring");
-    assert_eq!(site.evaluate(), ["F-1 a opened", "F-2 b opened"]);
+    assert_eq!(site.evaluate(), ["F-1 a opened", "F-1 b opened"]);
     assert_eq!(
         (
             &*site.list()[0].worst,
@@ -145,16 +145,16 @@ fn a_question_is_answered_once_for_a_model_and_version() {
         ("ask", 2)
     );
     site.decide(1, Outcome::NotAffected, model("Dosimax"), "autumn");
-    site.decide(2, Outcome::Affected, model("Dosimax"), "spring");
+    site.decide(1, Outcome::Affected, model("Dosimax"), "spring");
     assert_eq!(
         site.evaluate(),
-        ["F-1 a not_affected", "F-2 b resolved", "F-3 b opened"]
+        ["F-1 b resolved", "F-1 a not_affected", "F-2 b opened"]
     );
     site.enroll("c", "DOSIMAX", "Autumn");
     site.enroll("d", "Dosimax", "spring");
     assert_eq!(
         site.evaluate(),
-        ["F-1 c opened", "F-1 c not_affected", "F-3 d opened"]
+        ["F-1 c opened", "F-1 c not_affected", "F-2 d opened"]
     );
     let totals = &site.register.totals;
     assert_eq!((totals.question_devices, totals.affected_devices), (0, 2));
@@ -199,7 +199,7 @@ fn the_history_says_what_has_resolved_a_finding() {
     let expected = [
         r#"The version has changed to "3.0" from "2.1"."#,
         r#"The model has changed to "Norvane Other" from "Norvane Dosimax"."#,
-        "The advisory or an answer has changed; NV-2 is now that of 2024-01-03 00:00 UTC.",
+        "The advisory, an answer or Ward's matching has changed; NV-2 is now that of 2024-01-03 00:00 UTC.",
     ];
     assert_eq!(site.messages, expected);
 }
@@ -219,9 +219,9 @@ fn another_product() -> Site {
 fn another_product_is_answered_and_withdrawn_for_all_versions() {
     let mut site = another_product();
     site.enroll("b", "DOSIMAX", "");
-    assert_eq!(site.evaluate(), ["F-2 b opened", "F-2 b not_affected"]);
-    site.answer(2, Outcome::Withdrawn);
-    assert_eq!(site.evaluate(), ["F-1 a reopened", "F-2 b reopened"]);
+    assert_eq!(site.evaluate(), ["F-1 b opened", "F-1 b not_affected"]);
+    site.answer(1, Outcome::Withdrawn);
+    assert_eq!(site.evaluate(), ["F-1 a reopened", "F-1 b reopened"]);
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn another_product_lapses_when_the_advisory_or_the_model_changes() {
 
     let mut site = another_product();
     site.row("a").declared.set(Field::Model, "Dosimax Pump");
-    assert_eq!(site.evaluate(), ["F-1 a resolved", "F-2 a opened"]);
+    assert_eq!(site.evaluate(), ["F-1 a reopened"]);
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn another_publisher_takes_over_no_finding_and_no_decision() {
     // As a former release has stored it.
     let stored = &mut site.register.entries.get_mut(&1).unwrap().finding;
     stored.advisory.as_mut().unwrap().namespace.clear();
-    site.advise("SA-1", "Dosimax", &[("CVE-2024-0001", 9.8)]);
+    site.advise("SA-1", "Dosimax", &[("CVE-2024-0002", 9.8)]);
     latest(&mut site).namespace = "cert.example".to_owned();
     latest(&mut site).publisher = "CERT".to_owned();
     assert_eq!(site.evaluate(), ["F-2 pump opened"]);

@@ -7,5 +7,6 @@ mod images;
 mod indicators;
 mod order;
 mod patches;
+mod records;
 mod resolution;
 mod segments;

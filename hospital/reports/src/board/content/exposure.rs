@@ -50,7 +50,7 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
 fn overlap(it: &Exposure) -> String {
     let parts = [
         (it.accepted, "had an accepted risk"),
-        (it.questions, "awaited clarification of a warning"),
+        (it.asked, "awaited clarification of a warning"),
         (it.unmatched, "had no recorded model"),
     ];
     let parts = parts.into_iter().filter(|(value, _)| *value > 0);
@@ -83,10 +83,11 @@ pub(super) fn trend(report: &Report) -> Option<Section> {
     })
 }
 
-const EXPLOITED_MEANS: &str = "The US cyber security agency lists the weakness as \"known to be \
-                               exploited\": it has been used in real attacks, in any industry.";
+const EXPLOITED_MEANS: &str = "The US cyber security agency lists the weakness as used in real \
+                               attacks, in any industry. Or it lists such weaknesses of the \
+                               device's operating system, which no longer gets updates.";
 const SERIOUS_MEANS: &str = "Rated high or critical: an attacker could do major damage, such as \
-                             stopping the device or reading its data. No such attack is listed.";
+                             stopping the device or reading its data. Attacks are not ruled out.";
 const UNRATED_MEANS: &str = "The warning has no score, so the weakness may be serious.";
 const LESSER_MEANS: &str = "Rated medium or low: harder to use, or with less effect.";
 const NONE_MEANS: &str = "Not proof of safety: includes accepted risks and unchecked devices.";

@@ -8,7 +8,7 @@ use crate::document::Tone;
 
 /// The three ratings, as every section names them.
 pub(super) const EXPLOITED: (&str, Tone) = ("Serious, used by attackers", Tone::Bad);
-pub(super) const SERIOUS: (&str, Tone) = ("Serious, no known attack", Tone::Warn);
+pub(super) const SERIOUS: (&str, Tone) = ("Serious", Tone::Warn);
 pub(super) const UNRATED: (&str, Tone) = ("Unrated", Tone::Text);
 pub(super) const LESSER: (&str, Tone) = ("Less serious", Tone::Text);
 

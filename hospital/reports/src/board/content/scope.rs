@@ -1,6 +1,6 @@
 //! How far traffic is protected, and what the report cannot see.
 
-use super::phrases::{count, day, devices, number, today};
+use super::phrases::{count, day, devices, number, sentence, today};
 use crate::board::figures::{Encryption, Report};
 use crate::document::{Block, Section, Text};
 
@@ -19,7 +19,11 @@ pub(super) fn section(report: &Report) -> Section {
     unseen += ". Unpublished weaknesses, attacks that raise no alarm and other hospital computers \
                are outside this report.";
     let mut items = Vec::from_iter(encryption(&now.encryption));
-    items.extend([advisories(report), Text::new("Not covered.", unseen)]);
+    items.extend([
+        advisories(report),
+        not_checked(report),
+        Text::new("Not covered.", unseen),
+    ]);
     if !now.warnings.is_empty() {
         let notices = count(now.warnings.len() as u64, "notice", "notices");
         let rest = format!("The technical staff have {notices} about missing or old data.");
@@ -64,6 +68,32 @@ fn encryption(it: &Encryption) -> Option<Text> {
     text += ". Connections past Ward are known only where a box or sensor sees them. Encryption \
              does not remove a weakness in a device.";
     (it.devices > 0).then(|| Text::new("Encryption.", text))
+}
+
+fn not_checked(report: &Report) -> Text {
+    let now = &report.today.exposure;
+    let of_devices = |value: u64, before: &str, after: &str| {
+        (value > 0).then(|| format!("{before} {}{after}", devices(value)))
+    };
+    let systems = match now.unchecked_systems.zip(now.unknown_systems) {
+        Some((unchecked, unknown)) => vec![
+            of_devices(
+                unchecked,
+                "the operating system of",
+                ", since its installed updates are not known",
+            ),
+            of_devices(unknown, "the operating system of", ", which is not known"),
+        ],
+        None => vec![Some("operating systems".to_owned())],
+    };
+
+    let parts = systems.into_iter().chain([
+        of_devices(now.unmatched, "warnings about", " without a recorded model"),
+        (report.today.kev_ms.is_none()).then(|| "whether attackers use a weakness".to_owned()),
+        Some("other software that devices contain".to_owned()),
+    ]);
+    let parts = Vec::from_iter(parts.flatten());
+    Text::new("Not checked.", sentence(&parts.join("; ")))
 }
 
 fn advisories(report: &Report) -> Text {

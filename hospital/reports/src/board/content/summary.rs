@@ -74,9 +74,14 @@ fn exploited(report: &Report, exposure: &Exposure) -> String {
         0 if report.today.kev_ms.is_none() => {
             "Whether attackers have used any of them was not checked.".to_owned()
         }
+        0 if exposure.has_unchecked_systems() => {
+            "None is listed as used by attackers, but operating systems were not fully checked."
+                .to_owned()
+        }
         0 => "Attackers are not known to have used any of these open weaknesses.".to_owned(),
         exploited => format!(
-            "On {} of them it was a weakness that attackers have already used elsewhere.",
+            "On {} of them it was a weakness that attackers have already used elsewhere, or an \
+             outdated operating system of a kind that they attack.",
             number(exploited)
         ),
     }
@@ -128,7 +133,8 @@ fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
         return Some(text.to_owned());
     }
     let causes = [
-        (it.unmatched + it.questions > 0).then_some("some devices are not fully checked"),
+        (it.unmatched + it.asked > 0 || it.has_unchecked_systems())
+            .then_some("some devices are not fully checked"),
         (report.has_old_feeds()).then_some("the lists of known weaknesses are out of date"),
     ];
     let causes: Vec<_> = causes.into_iter().flatten().collect();
@@ -268,10 +274,12 @@ fn gaps(report: &Report) -> Option<Text> {
         return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
     }
     let unmatched = devices(now.unmatched);
-    let questions = devices(now.questions);
+    let questions = devices(now.asked);
+    let systems = now.unknown_systems.unwrap_or(0);
     let tasks = [
         (now.unmatched > 0).then(|| format!("record the model of {unmatched}")),
-        (now.questions > 0).then(|| {
+        (systems > 0).then(|| format!("record the operating system of {}", devices(systems))),
+        (now.asked > 0).then(|| {
             format!("clarify for {questions} whether a manufacturer's security warning applies")
         }),
         (report.has_old_feeds()).then(|| "load current lists of known weaknesses".to_owned()),

@@ -97,7 +97,10 @@ pub(super) fn which_devices(it: &Weakness) -> Text {
 /// What it is, and the names under which staff find it.
 fn describe(it: &Weakness) -> String {
     let what = if it.advisory.is_empty() {
-        plain_title(it)
+        [plain_title(it), it.exploitation.clone()]
+            .join(" ")
+            .trim_end()
+            .to_owned()
     } else {
         it.consequences.clone()
     };
@@ -128,7 +131,7 @@ fn patch_parts(it: &PatchCounts) -> Vec<String> {
         (it.planned, "scheduled"),
         (it.forbidden, "forbidden by the manufacturer"),
         (it.mitigated, "replaced by other measures"),
-        (it.none, "not available"),
+        (it.none, "not known to exist"),
     ];
     let parts = parts.into_iter().filter(|(value, _)| *value > 0);
     let part = |(value, state): (u64, &str)| format!("{state} for {}", devices(value));

@@ -18,10 +18,17 @@ pub(crate) struct Exposure {
     /// Medium or low.
     pub(crate) lesser: u64,
     pub(crate) none_open: u64,
-    /// This and the next two are in any of the five groups.
+    /// This and the next three are in any of the five groups.
     pub(crate) accepted: u64,
     pub(crate) unmatched: u64,
+    /// With an open question, and not known to be affected by an advisory.
     pub(crate) questions: u64,
+    /// All with an open question.
+    pub(crate) asked: u64,
+    /// Those whose operating system is not known; `None` if they were not counted.
+    pub(crate) unknown_systems: Option<u64>,
+    /// Those whose system is known, but was not compared with the weaknesses that attackers use.
+    pub(crate) unchecked_systems: Option<u64>,
     /// How many advisories were matched.
     pub(crate) advisories: u64,
 }
@@ -54,8 +61,16 @@ impl Exposure {
             accepted: totals.accepted_devices,
             unmatched: totals.unmatched_devices,
             questions: totals.question_devices,
+            asked: totals.asked_devices.unwrap_or(totals.question_devices),
+            unknown_systems: totals.unknown_system_devices,
+            unchecked_systems: totals.unchecked_system_devices,
             advisories: totals.advisories,
         }
+    }
+
+    /// Whether the operating system of some device was not checked.
+    pub(crate) fn has_unchecked_systems(&self) -> bool {
+        [self.unknown_systems, self.unchecked_systems] != [Some(0); 2]
     }
 
     /// Known to be exploited, critical or high.

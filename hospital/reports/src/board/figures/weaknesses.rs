@@ -29,6 +29,9 @@ pub(crate) struct Weakness {
     /// Who could do what with the advisory's vulnerabilities.
     #[serde(skip)]
     pub(crate) consequences: String,
+    /// What attackers have used of an outdated system's family; a sentence, or empty.
+    #[serde(skip)]
+    pub(crate) exploitation: String,
     pub(crate) devices: u64,
     /// Those of them that support life.
     pub(crate) critical_devices: u64,
@@ -88,6 +91,11 @@ impl Weakness {
             worst: finding.worst.clone(),
             cvss_vector: worst.map(|it| it.cvss_vector.clone()).unwrap_or_default(),
             consequences: plain::consequences(vulnerabilities),
+            exploitation: finding
+                .exploited_family
+                .iter()
+                .map(plain::exploitation)
+                .collect(),
             devices: on.len() as u64,
             critical_devices: critical.count() as u64,
             models: models.into_iter().map(|(model, _)| model).collect(),
