@@ -27,6 +27,13 @@ impl Feeds {
             .collect()
     }
 
+    /// Whether one has yet to be searched for a maker of the inventory.
+    pub(crate) fn are_incomplete(&self) -> bool {
+        let makers = self.makers();
+        let entries = self.entries();
+        entries.iter().any(|it| it.unsearched(&makers).is_some())
+    }
+
     /// Which feeds fail, refuse files or are out of date; sentences for people.
     pub(crate) fn warnings(&self, now_ms: u64) -> Vec<String> {
         let feeds = self.list(now_ms);

@@ -247,6 +247,7 @@ impl Collector {
             now_ms,
             evaluated_ms: register.totals.time_ms,
             warnings,
+            are_feeds_incomplete: self.feeds.are_incomplete(),
         }
     }
 

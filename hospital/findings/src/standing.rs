@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use advisories::may_be_same_maker;
 use collector_api::v1::Finding;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
-use inventory::Snapshot;
 use inventory::documents::{Named, check_length, load};
 use inventory::limits::TEXT_BYTES_MAX;
+use inventory::{Snapshot, same_model};
 use kms_client::Client;
 use serde::Serialize;
 
@@ -41,7 +42,8 @@ pub struct StandingAnswer {
 ///
 /// # Errors
 ///
-/// As [`decide`](crate::decide); `INVALID_ARGUMENT` also if no product raises the question.
+/// As [`decide`](crate::decide); `INVALID_ARGUMENT` also if no product raises the question, or
+/// the inventory has one that does.
 pub async fn give(
     client: &Client,
     inventory: &Snapshot,
@@ -74,6 +76,13 @@ pub async fn give(
     members.retain(|who| matches!(who, Who::Model { .. }));
     members.extend(chosen.iter().map(|on| class_of(on)));
 
+    if let Some(own) = products.values().find(|it| is_in(inventory, it)) {
+        return Err(Error::invalid(format!(
+            "{own} is in your inventory; if the devices of {} are another product, answer that",
+            finding.id()
+        )));
+    }
+
     // Each is tried even if one waits for a second operator, so that all can be approved at once.
     let mut waiting = None;
     for product in products.values() {
@@ -83,6 +92,14 @@ pub async fn give(
         }
     }
     waiting.map_or(Ok(products.into_values().collect()), Err)
+}
+
+fn is_in(inventory: &Snapshot, product: &StandingProduct) -> bool {
+    let mut rows = inventory.rows.iter().filter(|row| row.is_in_service());
+    rows.any(|row| {
+        let [vendor, model] = row.declared_make();
+        same_model(model, &product.name) && may_be_same_maker(vendor, &product.vendor)
+    })
 }
 
 /// Those that are in force, by vendor and product.

@@ -100,6 +100,10 @@ pub fn check(changes: &Changes) -> Result<(), Error> {
 ///
 /// `INVALID_ARGUMENT`.
 pub fn check_for_several(changes: &Changes) -> Result<(), Error> {
+    if changes.is_empty() {
+        return Err(Error::invalid("change at least one field"));
+    }
+
     let own = [
         Field::Serial,
         Field::AssetNumber,

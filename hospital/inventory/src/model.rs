@@ -9,6 +9,7 @@ use common::error::Error;
 use common::text::series;
 use kms_client::Client;
 use serde::Serialize;
+use spreadsheet::cell::is_placeholder;
 
 use crate::edit::{self, Changes};
 use crate::field::{Field, check_value, model_letters, names_in, same_model};
@@ -77,7 +78,8 @@ impl Row {
         }
     }
 
-    /// The further names and order numbers of the device and of its model, each once.
+    /// The further names and order numbers of the device and of its model, each once. A word such
+    /// as `unknown` is none.
     #[must_use]
     pub fn other_names(&self) -> Vec<String> {
         let [_, model] = self.declared_make();
@@ -85,7 +87,7 @@ impl Row {
         let of_model = self.profile.iter().flat_map(|profile| profile.names());
 
         let mut names = Vec::<String>::new();
-        for name in own.chain(of_model) {
+        for name in own.chain(of_model).filter(|name| !is_placeholder(name)) {
             if !same_model(name, model) && !names.iter().any(|known| same_model(known, name)) {
                 names.push(name.to_owned());
             }

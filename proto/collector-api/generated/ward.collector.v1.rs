@@ -3519,7 +3519,8 @@ pub struct Occurrence {
     /// version. The answer `another_product` is bound to it.
     #[prost(string, tag = "26")]
     pub match_digest: ::prost::alloc::string::String,
-    /// With a question about a CVE record: that digest as 0.4.0 made it, to which its answers are bound.
+    /// With a question about a CVE record: that digest as 0.4.0 made it, to which its answers are
+    /// bound.
     #[prost(string, tag = "27")]
     pub released_match_digest: ::prost::alloc::string::String,
     /// With a question: the products of the advisory that raise it. Empty if something else does.
@@ -3575,7 +3576,7 @@ pub struct Evidence {
     /// With `open_port`: the IP address that has connected to it without a route.
     #[prost(string, tag = "11")]
     pub client_address: ::prost::alloc::string::String,
-    /// The device's own end of support, which is later than its model's and which nobody has confirmed.
+    /// The device's own end of support, if it is later than its model's and nobody has confirmed it.
     #[prost(string, tag = "12")]
     pub unconfirmed_end_of_support: ::prost::alloc::string::String,
 }
@@ -3730,10 +3731,12 @@ pub struct FindingTotals {
     #[prost(uint64, optional, tag = "16")]
     pub unknown_system_devices: ::core::option::Option<u64>,
     /// Devices whose operating system is known, and was not compared with known exploited
-    /// vulnerabilities: it is supported, or no catalog lists its family. Earlier versions do not count.
+    /// vulnerabilities: it is supported, or no catalog lists its family. Earlier versions do not
+    /// count.
     #[prost(uint64, optional, tag = "17")]
     pub unchecked_system_devices: ::core::option::Option<u64>,
-    /// Devices with an open question about an advisory, affected ones too. Earlier versions do not count.
+    /// Devices with an open question about an advisory, affected ones too. Earlier versions do not
+    /// count.
     #[prost(uint64, optional, tag = "18")]
     pub asked_devices: ::core::option::Option<u64>,
 }

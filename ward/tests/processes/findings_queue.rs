@@ -53,6 +53,14 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
 
     enroll(&stack, "ecg-1", "Cardiosan-40", "autumn");
     publish("NV-3", "CVE-2024-1003");
+    json_of(
+        &stack,
+        "device enroll dock --vendor Norvane --model Cardiosan-Dock --software-version 9",
+    );
+    let owned = run(&stack, "finding answer F-4 not-ours --reason none");
+    assert_refused(&owned, "INVALID_ARGUMENT", "is in your inventory");
+
+    json_of(&stack, "device edit dock --model Other");
     let answered = run(&stack, "finding answer F-4 not-ours --reason none");
     assert_prints(answered, &["Cardiosan Dock of Norvane is not ours"]);
 

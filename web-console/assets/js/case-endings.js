@@ -11,10 +11,10 @@ const STAGES =
   "Release again when the step watch has passed; that ends its order.";
 
 /**
- * @param {string} id
+ * @param {CaseData} data
  * @param {() => Promise<void>} done
  */
-export function releaseCase(id, done) {
+export function releaseCase({ id, steps }, done) {
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
     id,
@@ -33,7 +33,29 @@ export function releaseCase(id, done) {
   const show = () => setShown(reason, !!anyway.querySelector(":checked"));
   anyway.addEventListener("change", show);
   show();
-  dialog.fields.append(h("p", {}, STAGES), anyway, reason);
+  dialog.fields.append(h("p", {}, STAGES), ...stepsLeft(steps), anyway, reason);
+}
+
+/** @param {CaseStep[]} steps */
+function stepsLeft(steps) {
+  const isLeft = (/** @type {CaseStep} */ it) =>
+    !["notify", "follow-up"].includes(it.phase) && ["failed", "open", "unknown"].includes(it.state);
+  const ids = steps.filter(isLeft).map((it) => it.id);
+  return ids.length > 0 ? [note("warn", `These steps are left: ${ids.join(", ")}.`)] : [];
+}
+
+/**
+ * One line for all devices that have the same reason.
+ * @param {Tone} tone
+ * @param {string} label
+ * @param {Record<string, string>} reasons By device.
+ */
+function byReason(tone, label, reasons) {
+  const groups = Map.groupBy(entries(reasons), ([id, why]) => why.replaceAll(id, "ID"));
+  return [...groups].map(([why, devices]) => {
+    const ids = devices.map(([id]) => id).join(", ");
+    return note(tone, h("b", {}, `${label}: ${ids}. `), withCode(sentence(why)));
+  });
 }
 
 /** @param {Released} released */
@@ -42,18 +64,18 @@ function releaseResult({ observed, ended, held, left_out: leftOut, unrecorded, w
     observed.length + ended.length === 0 && note("warn", "Nothing was released."),
     observed.length > 0 && note("info", `Returned, under observation: ${observed.join(", ")}.`),
     ended.length > 0 && note("info", `Order ended: ${ended.join(", ")}.`),
-    ...entries(held).map(([id, why]) => note("bad", `${id} stays: `, withCode(why))),
-    ...entries(leftOut).map(([id, why]) => note("warn", `${id} is left out: `, withCode(why))),
+    ...byReason("bad", "Not released", held),
+    ...byReason("warn", "Left out", leftOut),
     unrecorded && note("bad", `The case may lack the return of ${unrecorded}.`),
     ...warnings.map((text) => note("warn", withCode(sentence(text)))),
   ];
 }
 
 /**
- * @param {string} id
+ * @param {CaseData} data
  * @param {() => Promise<void>} done
  */
-export function closeCase(id, done) {
+export function closeCase({ id, steps }, done) {
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
     id,
@@ -68,8 +90,8 @@ export function closeCase(id, done) {
   });
   const text =
     "Each step must be done, passed or skipped. Deadlines and follow-ups stay open. " +
-    "Closing releases no device, and cannot be undone.";
-  dialog.fields.append(h("p", {}, text));
+    "Closing releases no device, so release them first: afterwards each needs its own page.";
+  dialog.fields.append(h("p", {}, text), ...stepsLeft(steps));
 }
 
 /**

@@ -8,6 +8,7 @@ import { h, onAction, update } from "./dom.js";
 import { count, dateTime, sentence } from "./format.js";
 import { badge, card, deviceLink, entries, marked, none, note, withCode } from "./labels.js";
 import { findingLink } from "./ratings.js";
+import { folded } from "./warnings.js";
 
 /** @type {Record<CaseState | "outdated", import("./labels.js").Label>} */
 const STATES = {
@@ -19,6 +20,8 @@ const STATES = {
   passed: ["Passed", "check", "good"],
   outdated: ["Not current", "question", "warn"],
 };
+
+const WARNINGS_SHOWN = 3;
 
 /** Those that stay open when the case is closed. */
 const LATER = { notify: "Deadlines", "follow-up": "Follow-ups" };
@@ -67,8 +70,8 @@ export function casePage(id, refresh) {
     take: (role) =>
       record(id, { title: `Take the role ${role}`, change: { action: "take", role } }, saved),
     contain: () => containCase(id, (notes) => (result.replaceChildren(...notes), done())),
-    release: () => releaseCase(id, done),
-    close: () => closeCase(id, done),
+    release: () => shown && releaseCase(shown, () => (result.replaceChildren(), done())),
+    close: () => shown && closeCase(shown, () => (result.replaceChildren(), done())),
   });
   const show = (/** @type {CaseData} */ data, isLive = true) => {
     if (!shown) readTimeline();
@@ -79,11 +82,20 @@ export function casePage(id, refresh) {
       const items = steps.map((it) => step(data, it, isCurrent || data.closed_ms > 0));
       return items.length > 0 && card(title, "events", h("ul", {}, items));
     });
-    update(head, heading(data), warnings(data.warnings));
+    update(head, heading(data), caseWarnings(data.warnings));
     update(body, h("div", { class: "stack" }, phases), h("div", { class: "stack" }, about(data)));
   };
   const setOutdated = () => shown && show(shown, false);
   return { title: `Case ${id}`, element, load: () => get("case", { id }), show, setOutdated };
+}
+
+/**
+ * One for each device would push the steps off the screen.
+ * @param {string[]} all
+ */
+function caseWarnings(all) {
+  if (all.length <= WARNINGS_SHOWN) return warnings(all);
+  return [folded("warn", count(all.length, "warning"), all[0], warnings(all))];
 }
 
 /** @param {string[]} all */
@@ -140,7 +152,7 @@ function step(data, it, isCurrent) {
   const all = Object.keys(data.devices).length;
   const summary = rows.length < all ? `The worst ${rows.length} of ${all} devices` : "Each device";
   const text = [
-    h("p", {}, withCode(it.text), " ", h("small", {}, it.role)),
+    h("p", {}, withCode(it.text), " ", h("small", {}, `${it.role} · ${it.id}`)),
     h("p", { class: "aside" }, it.detail),
     isLeft && it.due_ms !== null && due(it.due_ms, data.status.now_ms),
     rows.length > 0 && h("details", {}, h("summary", {}, summary), rows),

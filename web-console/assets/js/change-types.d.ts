@@ -69,6 +69,7 @@ interface ShownApproval extends ListedApproval {
 }
 
 interface ListedModel {
+  title: string;
   profile: Partial<Record<Field, string>>;
   revision: number;
   devices: number;
@@ -80,7 +81,7 @@ interface ModelsData extends Rows<ListedModel> {
 }
 
 interface ImportedModels {
-  changed: unknown[];
+  changed: string[];
   replaced: { model: string; field: Field; before: string; after: string }[];
   account: string[];
   digest: string;

@@ -20,7 +20,7 @@ import { load, store } from "./storage.js";
 /**
  * @typedef {object} Column
  * @property {string} title
- * @property {(row: RatedRow, nowMs: number, hasFindings: boolean) => import("./dom.js").Child} cell
+ * @property {(row: RatedRow, nowMs: number) => import("./dom.js").Child} cell
  * @property {boolean} [sorts] Whether the console sorts by its name.
  */
 
@@ -36,7 +36,7 @@ export const SUPPORT = {
 export const COLUMNS = {
   id: { title: "Device", sorts: true, cell: (row) => deviceLink(row.id) },
   state: { title: "State", sorts: true, cell: stateBadge },
-  finding: { title: "Worst finding", sorts: true, cell: (row, _, isKnown) => worst(row, isKnown) },
+  finding: { title: "Worst finding", sorts: true, cell: worst },
   what: { title: "What it is", sorts: true, cell: what },
   kind: { title: FIELDS.kind, sorts: true, cell: (row) => row.kind },
   place: { title: "Location", sorts: true, cell: (row) => row.place },
@@ -63,9 +63,12 @@ export const COLUMNS = {
 
 const DEFAULT = "id state finding what kind place criticality last_seen talks_to protection";
 
-/** The columns that this browser shows, in order. The first is always the device. */
-export function chosenColumns() {
-  const names = (load("columns") || DEFAULT).split(" ");
+/**
+ * The columns that this browser shows, in order. The first is always the device.
+ * @param {string[]} more Those that a filter is about.
+ */
+export function chosenColumns(more = []) {
+  const names = [...(load("columns") || DEFAULT).split(" "), ...more];
   return Object.entries(COLUMNS).filter(([name]) => name === "id" || names.includes(name));
 }
 
@@ -104,12 +107,9 @@ export function what(row) {
   return h("i", { title: "Observed; nobody has confirmed it" }, row.what);
 }
 
-/**
- * @param {RatedRow} row
- * @param {boolean} isKnown Whether nothing was found on a row without a finding.
- */
-function worst({ worst: it }, isKnown) {
-  if (!it) return h("small", {}, isKnown ? "None found" : "Not known");
+/** @param {RatedRow} row */
+function worst({ worst: it, is_checked: isChecked }) {
+  if (!it) return h("small", {}, isChecked ? "None found" : "Not known");
   const [text, shape, tone] = RATINGS[it.rating] ?? [it.rating, "info", "plain"];
   const href = `#/finding?id=F-${it.number}`;
   const accepted = marked([`${text}, accepted`, shape, "plain"]);

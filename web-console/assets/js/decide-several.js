@@ -7,7 +7,7 @@ import { h, update } from "./dom.js";
 import { choice } from "./fields.js";
 import { count, number } from "./format.js";
 import { note } from "./labels.js";
-import { productsOf } from "./scope.js";
+import { productsOf, scopeFields, scopeOf } from "./scope.js";
 import { selectedList, severalResult } from "./several.js";
 
 const OFFERED = ["affected", "not_affected", "another_product", "not_ours", "accepted"];
@@ -20,22 +20,18 @@ export async function decideSeveral(numbers, done) {
   /** Those that the chosen action fits. */
   /** @type {SelectedFinding[]} */
   let decided = [];
-  const subject = numbers.length === 1 ? `F-${numbers[0]}` : count(numbers.length, "finding");
+  /** A single finding can also be decided for some of its models. */
+  const id = numbers.length === 1 ? `F-${numbers[0]}` : "";
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
-    id: "",
-    path: "decide-several",
-    title: `Decide about ${subject}`,
+    id,
+    path: id ? "decide" : "decide-several",
+    title: `Decide about ${id || count(numbers.length, "finding")}`,
     verb: "Save",
-    change(values) {
-      const typed = Object.fromEntries([...values].map(([name, it]) => [name, String(it)]));
-      const findings = decided.map((it) => [it.finding.number, it.seen]);
-      return { decide: { findings, action: actionOf(typed.outcome ?? "", typed) } };
-    },
+    change: (values) => request(values, decided, id !== ""),
     async done(refused) {
       await done();
-      const isSimple = refused.length === 0 && numbers.length === 1;
-      if (!isSimple) dialog.finish(severalResult(decided.length, refused));
+      if (!id) dialog.finish(severalResult(decided.length, refused));
     },
   });
 
@@ -44,16 +40,34 @@ export async function decideSeveral(numbers, done) {
   if (!all) return;
 
   const [fields, effect] = [h("div", { class: "fields" }), h("div", { class: "fields" })];
+  const scope = h("div", { class: "fields" });
   const actions = OFFERED.filter((action) => all.some((it) => fits(action, it)));
   const outcomes = outcomeField(actions, fields, (action) => {
     decided = all.filter((it) => fits(action, it));
     dialog.submit.disabled = decided.length === 0;
     update(effect, appliesTo(action, decided, all.length));
+    const [data] = decided;
+    if (id && data) scope.replaceChildren(...scopeFields({ action, data, selected: [] }));
   });
   dialog.submit.disabled = true;
-  dialog.fields.append(outcomes, fields, effect);
+  dialog.fields.append(outcomes, fields, scope, effect);
   update(effect, appliesTo("", all, all.length));
   outcomes.querySelector("input")?.focus();
+}
+
+/**
+ * @param {FormData} values
+ * @param {SelectedFinding[]} findings
+ * @param {boolean} isSingle
+ */
+function request(values, findings, isSingle) {
+  const typed = Object.fromEntries([...values].map(([name, it]) => [name, String(it)]));
+  const [outcome, data] = [typed.outcome ?? "", findings[0]];
+  const action = actionOf(outcome, typed);
+  if (isSingle && data) {
+    return { scope: scopeOf({ action: outcome, data, selected: [] }, typed), action };
+  }
+  return { decide: { findings: findings.map((it) => [it.finding.number, it.seen]), action } };
 }
 
 /**
@@ -87,7 +101,7 @@ function outcomeField(actions, fields, onChange) {
 function appliesTo(action, findings, selected) {
   const detail = (/** @type {SelectedFinding} */ it) => {
     const own = productsOf(action, it).map(({ text }) => text);
-    const theirs = it.products.length > 0 && `The advisory lists: ${it.products.join("; ")}.`;
+    const theirs = it.products.length > 0 && `In question: ${it.products.join("; ")}.`;
     return [`${own.join("; ")}. `, theirs];
   };
   const others = selected - findings.length;

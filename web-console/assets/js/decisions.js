@@ -39,8 +39,8 @@ export const ACTIONS = {
   ],
   not_ours: [
     "Not ours",
-    "We have none of the products that it lists, so later advisories about them ask nothing " +
-      "either. A model that is added later is asked about again.",
+    "We have none of the products in question. Every other question about them is answered " +
+      "too, now and later. A model that is added later is asked about again.",
   ],
   accepted: ["Accept", "It opens again after the last day, or on a device whose version changes."],
   patch: [
@@ -125,7 +125,7 @@ export function openDecision(draft, done) {
     },
   });
   const fields = fieldsOf(action, data, values);
-  const listed = action === "not_ours" && h("b", {}, ` It lists: ${data.products.join("; ")}.`);
+  const listed = action === "not_ours" && h("b", {}, ` In question: ${data.products.join("; ")}.`);
   dialog.fields.append(h("p", {}, effect, listed), ...scopeFields(draft), ...fields);
   fields[0]?.querySelector("input")?.focus();
 }

@@ -25,7 +25,11 @@ const FILTERS = {
   protocol: "Protocol",
   protection: "Protected",
   attention: "Attention",
+  model: "Model",
 };
+
+/** With one of these filters, the columns of the same names are shown. */
+const SYSTEM_FILTERS = ["operating_system", "support"];
 
 /** @type {Record<string, import("./labels.js").Label>} */
 const FINDINGS = {
@@ -129,15 +133,8 @@ function sortOf(parameters) {
  * @param {number} limit
  */
 function selection(parameters, limit) {
-  const {
-    area,
-    finding,
-    support,
-    state,
-    offset,
-    search = "",
-    ...others
-  } = Object.fromEntries(parameters);
+  const given = Object.fromEntries(parameters);
+  const { area, finding, support, model, state, offset, search = "", ...others } = given;
   const sortsByFinding = sortOf(parameters) === "finding";
   const query = {
     ...others,
@@ -152,6 +149,7 @@ function selection(parameters, limit) {
     area,
     finding,
     support,
+    model,
     sorts_by_finding: sortsByFinding,
     offset: first,
     limit,
@@ -164,7 +162,9 @@ function selection(parameters, limit) {
  * @param {Record<string, string[]>} values
  */
 function filterControls(parameters, values) {
-  const selects = entries(FILTERS).map(([name, title]) => {
+  // Only a link of the page of models chooses one.
+  const offered = entries(FILTERS).filter(([name]) => name !== "model" || parameters.has(name));
+  const selects = offered.map(([name, title]) => {
     const chosen = parameters.get(name);
     const fixed = Object.keys(FIXED[name] ?? {}).filter((it) => !/^(gateway|collector)$/.test(it));
     const all = new Set([...(values[name] ?? fixed), ...(chosen === null ? [] : [chosen])]);
@@ -204,12 +204,13 @@ function columnChooser(refresh) {
  * @param {TableData} data
  * @param {DeviceSelection} selected
  */
-function table(parameters, { rows, total, status, has_findings: hasFindings }, selected) {
+function table(parameters, { rows, total, status }, selected) {
   if (rows.length === 0) {
     const text = "No device matches. Type less, or clear the filters.";
     return total ? h("p", { class: "empty" }, text) : noDevices();
   }
-  const columns = chosenColumns();
+  const isAboutSystems = SYSTEM_FILTERS.some((name) => parameters.has(name));
+  const columns = chosenColumns(isAboutSystems ? SYSTEM_FILTERS : []);
   const headings = columns.map(([name, { title, sorts }]) => {
     const order = parameters.has("reverse") ? "descending" : "ascending";
     const button = h("button", { "data-action": "sort", "data-value": name }, title);
@@ -218,7 +219,7 @@ function table(parameters, { rows, total, status, has_findings: hasFindings }, s
   });
   const bodies = rows.map((row) => {
     const cells = columns.map(([name, { cell }]) => {
-      const content = cell(row, status.now_ms, hasFindings);
+      const content = cell(row, status.now_ms);
       const title = typeof content === "string" && content.length > 20 && content;
       const isId = name === "id";
       return h(

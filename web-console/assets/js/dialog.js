@@ -138,6 +138,7 @@ export class ChangeDialog {
   async #send(change, done) {
     this.#isBusy = true;
     this.submit.setAttribute("aria-disabled", "true");
+    this.#dialog.classList.add("busy");
     try {
       await done(await post(this.#path, { id: this.#id(), change }));
       if (!this.submit.hidden) this.#dialog.close();
@@ -148,6 +149,7 @@ export class ChangeDialog {
     }
     this.#isBusy = false;
     this.submit.removeAttribute("aria-disabled");
+    this.#dialog.classList.remove("busy");
   }
 
   /** @param {ApiError} error */

@@ -7,7 +7,7 @@ import { ASKED_FACTS, openDecision } from "./decisions.js";
 import { h, onAction, update } from "./dom.js";
 import { exportCsv } from "./files.js";
 import { findingFilters, findingQuery } from "./finding-filters.js";
-import { count, date, dateTime, number, plain, sentence } from "./format.js";
+import { count, date, dateTime, number, sentence } from "./format.js";
 import { marked, note, simpleTable, withCode } from "./labels.js";
 import { changer, onFilter, pageQuery, pager, searchField } from "./lists.js";
 import {
@@ -195,7 +195,7 @@ function table({ rows, totals, rules, buttons, status }) {
     buttons.decide && it.state !== "resolved" && rowBox(String(it.number), `F-${it.number}`);
   const cells = rows.map((it) => [
     h("span", { class: "selectable" }, box(it), rating(it)),
-    [findingLink(it), h("small", { class: "advice" }, weakness(it) || plain(it.why))],
+    [findingLink(it), h("small", { class: "advice" }, explanation(it))],
     devices(it),
     locations(it),
     h("span", { class: "nowrap" }, date(it.since_ms)),
@@ -204,6 +204,14 @@ function table({ rows, totals, rules, buttons, status }) {
   ]);
   const headings = ["Worst", "Finding", "Devices", "Where", "Since", "Assignee", "State"];
   return simpleTable("Findings", headings, cells, (index) => rows[index]?.number);
+}
+
+/**
+ * Of a question, why it is asked says more than what the weakness is.
+ * @param {Finding} finding
+ */
+function explanation(finding) {
+  return (finding.worst !== "ask" && weakness(finding)) || sentence(finding.why);
 }
 
 /**
@@ -218,7 +226,11 @@ function answerButton({ number: id, rule, state }, buttons) {
     "data-value": id,
     "aria-label": `Answer F-${id}`,
   };
-  return canAnswer && state === "open" && h("div", {}, h("button", attributes, "Answer…"));
+  return (
+    canAnswer &&
+    state === "open" &&
+    h("div", { class: "below" }, h("button", attributes, "Answer…"))
+  );
 }
 
 /** @param {LocatedFinding} it */

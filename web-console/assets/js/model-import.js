@@ -75,6 +75,7 @@ function account({ changed, replaced, account: lines }, isDone) {
   const values = `${isDone ? "Replaced" : "To replace"}: ${count(rows.length, "value")}.`;
   return [
     h("p", { role: "status" }, h("b", {}, total), read),
+    changed.length > 0 && h("p", { class: "products long", tabindex: 0 }, changed.join("; ")),
     rows.length > 0 && note("warn", values),
     rows.length > 0 && simpleTable("Replaced values", ["Model", "Field", "Before", "After"], rows),
   ];

@@ -9,7 +9,6 @@ import { count, number } from "./format.js";
 import { FIELDS, devicesUrl, simpleTable } from "./labels.js";
 import { changer, pageQuery, pager, searchField } from "./lists.js";
 import { importModels } from "./model-import.js";
-import { modelOf } from "./ratings.js";
 
 /** @type {Field[]} */
 const SHOWN = ["kind", "criticality", "operating_system", "end_of_support", "other_names"];
@@ -67,22 +66,17 @@ function keyOf({ profile }) {
   return JSON.stringify([profile.vendor, profile.model]);
 }
 
-/** @param {ListedModel} model */
-function titleOf({ profile: { vendor = "", model = "" } }) {
-  return modelOf({ vendor, model, version: "" });
-}
-
 /** @param {ModelsData} data */
 function table({ rows, buttons }) {
   const empty = "No model is listed. Type less, or give devices a vendor and a model.";
   if (rows.length === 0) return h("p", { class: "empty" }, empty);
 
   const cells = rows.map((it) => {
-    const devices = h("a", { href: devicesUrl({ search: titleOf(it) }) }, number(it.devices));
+    const devices = h("a", { href: devicesUrl({ model: it.title }) }, number(it.devices));
     const attributes = { "data-action": "describe", "data-value": keyOf(it) };
-    const label = { "aria-label": `Describe ${titleOf(it)}` };
+    const label = { "aria-label": `Describe ${it.title}` };
     return [
-      h("b", {}, titleOf(it)),
+      h("b", {}, it.title),
       it.devices > 0 ? devices : "None",
       ...SHOWN.map((field) => it.profile[field]),
       buttons.edit && h("button", { ...attributes, ...label }, "Describe…"),
@@ -103,7 +97,7 @@ function describe(listed, done) {
   const { fields } = new ChangeDialog({
     id: "",
     path: "model",
-    title: `Describe ${titleOf(listed)}`,
+    title: `Describe ${listed.title}`,
     verb: "Save",
     change: (values) => ({ vendor, model, fields: Object.fromEntries(values), revision }),
     done,

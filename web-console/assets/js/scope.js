@@ -5,7 +5,7 @@ import { choice } from "./fields.js";
 import { count, number } from "./format.js";
 import { QUESTION, modelOf } from "./ratings.js";
 
-/** @typedef {import("./decisions.js").Draft} Draft */
+/** @typedef {Omit<import("./decisions.js").Draft, "data"> & {data: SelectedFinding}} Draft */
 
 /** These hold for every version of a model. */
 const FOR_ALL_VERSIONS = ["another_product", "not_ours", "declare"];
@@ -90,9 +90,10 @@ function offeredScopes({ action, data, selected }) {
   const devices = count(sum(all), "device");
   const isAnswer = data.finding.rule === QUESTION && action.endsWith("affected");
   const isForAllVersions = FOR_ALL_VERSIONS.includes(action);
-  const isForModel = isForAllVersions || (isAnswer && all.every((it) => it.version));
+  const isForModel =
+    (isForAllVersions && action !== "declare") || (isAnswer && all.every((it) => it.version));
   const later = isForAllVersions ? "all of their models" : "later ones of this model and version";
-  const hasClass = !isForModel && !["patch", "confirm_ends"].includes(action);
+  const hasClass = !isForModel && !["patch", "confirm_ends", "declare"].includes(action);
 
   /** @type {[string, string, boolean][]} */
   const scopes = [

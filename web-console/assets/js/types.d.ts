@@ -210,12 +210,12 @@ type Buttons = Record<
 
 interface RatedRow extends DiagnosedRow {
   worst: { rating: string; is_open: boolean; number: number } | null;
+  is_checked: boolean;
   support: string | null;
 }
 
 interface TableData extends Rows<RatedRow> {
   buttons: Buttons;
-  has_findings: boolean;
   status: Status;
   total: number;
   filter_values: Record<string, string[]>;

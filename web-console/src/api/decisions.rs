@@ -112,7 +112,7 @@ pub(super) async fn apply(
     let number = parse_number(&id).ok_or_else(|| invalid("no finding has this number"))?;
     let collector = state.cache.get()?.required_collector()?.clone();
     let findings = Findings { collector };
-    let finding = Box::pin(findings.get(number)).await?;
+    let finding = Box::pin(findings.get(number)).await.map_err(unchanged)?;
     let scope = change.scope.check(&finding)?;
     let is_installation = matches!(change.action, Action::Install { .. });
     let changes_inventory = change.action.changes_inventory();
@@ -149,7 +149,8 @@ pub(super) async fn apply_to_several(
 
     let collector = state.cache.get()?.required_collector()?.clone();
     let mut refused = Vec::new();
-    for finding in Box::pin(Findings { collector }.several(&numbers)).await? {
+    let read = Box::pin(Findings { collector }.several(&numbers)).await;
+    for finding in read.map_err(unchanged)? {
         if let Err(error) = Box::pin(change.apply(state, &client, &finding)).await {
             refused.push(Refused {
                 number: finding.number,
@@ -334,6 +335,15 @@ fn affected<'a>(finding: &'a Finding, scope: &Scope) -> Result<Vec<&'a Occurrenc
             "only a device that an advisory affects has a patch",
         ))
     }
+}
+
+/// A page takes these two reasons for a change whose outcome is not known.
+fn unchanged(read: Error) -> Error {
+    if [Reason::Unavailable, Reason::Deadline].contains(&read.reason()) {
+        let message = format!("nothing was changed; try again in a moment ({read})");
+        return Error::new(Reason::Overloaded, message);
+    }
+    read
 }
 
 fn invalid(message: &'static str) -> Error {

@@ -24,8 +24,9 @@ pub(super) async fn answer(
     } else {
         return Err(Error::invalid("this finding asks for no system or name"));
     };
-    if value.trim().is_empty() {
-        return Err(Error::invalid("type the answer"));
+    if value.trim().is_empty() || spreadsheet::cell::is_placeholder(value.trim()) {
+        let message = "that is no answer; leave the question open, or accept it until a day";
+        return Err(Error::invalid(message));
     }
 
     let declared = Box::pin(Declared::load(client)).await?;

@@ -30,6 +30,7 @@ struct Table {
 
 #[derive(Serialize)]
 struct Model {
+    title: String,
     profile: Profile,
     revision: u64,
     devices: usize,
@@ -58,7 +59,8 @@ struct Import {
 
 #[derive(Serialize)]
 struct Imported {
-    changed: Vec<Profile>,
+    /// Their titles.
+    changed: Vec<String>,
     replaced: Vec<Replaced>,
     /// How the file was read, and the rows that are left out.
     account: Vec<String>,
@@ -80,6 +82,7 @@ pub(super) async fn table(
         search.split_whitespace().all(|term| text.contains(term))
     });
     let row = |listed: &ListedModel<'_>| Model {
+        title: model::title(&listed.profile),
         profile: listed.profile.clone(),
         revision: listed.profile.revision,
         devices: listed.devices.len(),
@@ -162,7 +165,7 @@ pub(super) async fn import(
     }
     exchange::json(&Imported {
         account: plan.account.lines(|_| false),
-        changed: plan.changed,
+        changed: plan.changed.iter().map(model::title).collect(),
         replaced: plan.replaced,
         digest,
     })

@@ -1,6 +1,7 @@
 //! The data of the overview, the table of devices, and the page of one device.
 
 use std::cmp::Reverse;
+use std::collections::HashSet;
 
 use collector_api::event::EventKind;
 use collector_api::finding::FindingState;
@@ -10,7 +11,7 @@ use common::reason::Reason;
 use common::time::DAY_MS;
 use findings::support::SupportState;
 use inventory::limits::COLLECTOR_WAIT;
-use inventory::{AdviceStep, Detail, Query, Row};
+use inventory::{AdviceStep, Detail, Query, Row, model};
 use kms_client::health::AreaVerdict;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -39,6 +40,8 @@ struct Selection {
     /// The rating of the worst open finding; or `open` for any, `accepted`, or `none`.
     finding: Option<String>,
     support: Option<SupportState>,
+    /// The title of a model, whose devices may be declared under any of its names.
+    model: Option<String>,
     /// Whether the worst finding sorts before the query's column.
     sorts_by_finding: bool,
     /// The id of an unknown host: only devices in service, first those whose port refused it.
@@ -66,8 +69,6 @@ struct Table<'a> {
     #[serde(flatten)]
     rows: Rows<RatedRow>,
     filter_values: &'a FilterValues,
-    /// Whether nothing was found on a row without `worst`; otherwise that is not known.
-    has_findings: bool,
     buttons: Buttons,
 }
 
@@ -76,6 +77,8 @@ struct RatedRow {
     #[serde(flatten)]
     row: DiagnosedRow,
     worst: Option<serde_json::Value>,
+    /// Whether nothing was found if it has no `worst`; otherwise that is not known.
+    is_checked: bool,
     support: Option<SupportState>,
 }
 
@@ -136,12 +139,12 @@ pub(super) async fn table(
         worst: worst_of(listed.devices.as_deref(), row).map(
             |it| json!({"rating": it.rating.as_str(), "is_open": it.is_open, "number": it.number}),
         ),
+        is_checked: listed.has_checked(row.enrolled_ms),
         support: (listed.devices.as_ref()).and_then(|it| it.support.get(&row.id).copied()),
     };
     let table = Table {
         total: current.snapshot.rows.len(),
         rows: Rows::of(&rows, selection.offset, selection.limit, rated),
-        has_findings: listed.current_devices().is_some(),
         filter_values: &current.overview.filter_values,
         buttons: state.actor(session)?.privileges.buttons(),
     };
@@ -257,6 +260,13 @@ impl Selection {
         if let Some(name) = &self.area {
             rows.retain(|row| row.is_enrolled() && area(row) == name);
         }
+        if let Some(title) = &self.model {
+            let all = model::list(&current.declared.profiles, &current.snapshot.rows);
+            let named = all.iter().filter(|it| model::title(&it.profile) == *title);
+            let ids = HashSet::<&str>::from_iter(named.flat_map(|it| it.devices.clone()));
+            rows.retain(|row| ids.contains(&*row.id));
+        }
+
         let devices = || {
             listed.current_devices().ok_or_else(|| {
                 let message = "the findings are not known now, so they cannot filter the devices";
@@ -272,7 +282,7 @@ impl Selection {
             rows.retain(|row| match worst_of(Some(devices), row) {
                 Some(it) if it.is_open => [it.rating.as_str(), "open"].contains(&requested),
                 Some(_) => requested == "accepted",
-                None => requested == "none",
+                None => requested == "none" && listed.has_checked(row.enrolled_ms),
             });
         }
         if let Some(id) = &self.candidates_for {

@@ -105,6 +105,12 @@ impl Listed {
         let devices = self.devices.as_deref();
         devices.filter(|it| it.evaluated_ms > 0 && self.failure.is_none())
     }
+
+    /// Whether every feed was compared with a device that was enrolled at this time.
+    pub(crate) fn has_checked(&self, enrolled_ms: u64) -> bool {
+        let is_later = |it: &Devices| it.evaluated_ms > enrolled_ms;
+        self.current_devices().is_some_and(is_later) && !self.response.are_feeds_incomplete
+    }
 }
 
 impl Devices {
@@ -174,5 +180,24 @@ mod tests {
             ..ListFindingsResponse::default()
         });
         assert_eq!(devices.worst["pump-1"].number, 2);
+    }
+
+    #[test]
+    fn a_device_is_checked_once_all_feeds_were_compared_with_it() {
+        for (enrolled_ms, are_feeds_incomplete, expected) in
+            [(4, false, true), (6, false, false), (4, true, false)]
+        {
+            let response = ListFindingsResponse {
+                evaluated_ms: 5,
+                are_feeds_incomplete,
+                ..ListFindingsResponse::default()
+            };
+            let listed = Listed {
+                devices: Some(Arc::new(Devices::of(&response))),
+                response: Arc::new(response),
+                failure: None,
+            };
+            assert_eq!(listed.has_checked(enrolled_ms), expected);
+        }
     }
 }

@@ -154,6 +154,16 @@ fn an_import_adds_names_and_shows_what_it_replaces() {
 }
 
 #[test]
+fn a_placeholder_is_no_name_of_a_model() {
+    let mut site = Site::new();
+    site.enroll(
+        "a",
+        &[(Model, "866062"), (OtherNames, "unknown, Vela, n/a")],
+    );
+    assert_eq!(site.row("a").other_names(), ["Vela"]);
+}
+
+#[test]
 fn a_model_applies_under_a_former_name_of_its_maker() {
     let mut site = Site::new();
     declare(&mut site, "Make;Model;OS\nBaxter;Vela 5;XP", None);

@@ -112,7 +112,7 @@ fn failing_backups_and_open_cases_are_put_to_the_board_but_drills_are_not() {
     for expected in [
         "They are missing or fail.",
         "1 incident is open. 1 deadline has passed",
-        "The next deadline is on",
+        "next deadline is on",
     ] {
         assert!(failing.contains(expected), "{expected}: {failing}");
         assert!(!calm.contains(expected), "{expected}");

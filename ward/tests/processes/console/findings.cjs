@@ -402,7 +402,7 @@ async function aCaseIsReleasedAndClosedOnlyAfterItsSteps({ page, caseId: id, run
 
   await page.getByRole("button", { name: "Release…" }).click();
   await press("Release");
-  await dialog.getByText("pump-1 stays").waitFor();
+  await dialog.getByText("Not released: pump-1").waitFor();
   await press("Close");
   await page.getByRole("button", { name: "Release…" }).click();
   await dialog.getByLabel("Also those whose checks have not passed").check();

@@ -184,7 +184,7 @@ async function aStandingAnswerCoversALaterRecordUntilItIsWithdrawn({ page }) {
   await page.getByRole("button", { name: `Answer F-${number}`, exact: true }).click();
   await page.getByRole("radio", { name: /^Not ours/ }).check();
   await page.getByLabel("Reason").fill(MARKUP);
-  await page.getByRole("dialog").getByText("lists: Acme Cardiovista Hub").waitFor();
+  await page.getByRole("dialog").getByText("In question: Acme Cardiovista Hub").waitFor();
   await checkAccessibility(page);
   await submit(page, "Save");
 
@@ -205,9 +205,12 @@ async function aStandingAnswerCoversALaterRecordUntilItIsWithdrawn({ page }) {
 async function aQuestionAboutASystemHasTheFieldForItsAnswer(shared) {
   const { page } = shared;
   await openFinding(shared, "windows 10");
-  await page.getByLabel("Operating system, with").fill("Windows 7");
+  await page.getByLabel("Operating system, with").fill("unknown");
   await checkAccessibility(page);
   await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("That is no answer").waitFor();
+  await page.getByRole("dialog").getByLabel("Operating system, with").fill("Windows 7");
   await submit(page, "Save");
   assert.deepEqual(await states("windows 10"), ["ct-1 resolved"]);
   assert.deepEqual(await states("windows 7"), ["ct-1 open"]);
@@ -230,12 +233,14 @@ async function anImportOfModelsShowsWhatItReplaces({ page }) {
   await checkAccessibility(page);
   await dialog.getByRole("button", { name: "Import" }).click();
   await submit(page, "Close");
-  await page.getByRole("row", { name: /Infusor.*2032-06-30.*Drip One, Drip Two/ }).waitFor();
+  const row = page.getByRole("row", { name: /Infusor.*2032-06-30.*Drip One, Drip Two/ });
+  await row.getByRole("link").click();
+  await page.getByText("1 of 4", { exact: true }).waitFor();
 }
 
 async function severalDevicesAreEditedButLifeSupportIsNotLowered({ page }) {
   const dialog = page.getByRole("dialog");
-  await go(page, "Devices");
+  await page.getByRole("button", { name: "Clear" }).click();
   await page.getByRole("combobox", { name: "Support" }).selectOption("Ended");
   await page.getByText("3 of 4", { exact: true }).waitFor();
   await page.getByRole("combobox", { name: "System" }).selectOption("Windows XP");

@@ -74,7 +74,8 @@ fn alarms(it: Alarms) -> String {
 
 fn firmware(it: Firmware) -> String {
     if it.approved + it.unapproved == 0 {
-        return "Not checked: approved or installed versions are not recorded.".to_owned();
+        return "Not checked: no installed version could be compared with an approved one."
+            .to_owned();
     }
     let groups = [
         (it.approved, "with an approved version"),

@@ -147,7 +147,7 @@ fn since_then(report: &Report, then: &Exposure) -> Option<String> {
     let serious = number(now.serious());
     let exploited = number(now.exploited);
     ((now.serious(), now.exploited) != (then.serious(), then.exploited)).then(|| {
-        format!("Today the total is {serious}, of which {exploited} with a weakness already used.")
+        format!("Today the total is {serious}, of which {exploited} of a kind already attacked.")
     })
 }
 
@@ -186,7 +186,8 @@ fn incidents(report: &Report) -> Option<Text> {
     let sentences = [
         (cases.open > 0).then(|| format!("{open} open.")),
         (cases.overdue_deadlines > 0).then(|| format!("{overdue} passed without an answer.")),
-        (cases.next_deadline_ms).map(|ms| format!("The next deadline is on {}.", day(ms))),
+        (cases.next_deadline_ms)
+            .map(|ms| format!("An incident's next deadline is on {}.", day(ms))),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| Text::new(request, sentences.join(" ")))
@@ -223,8 +224,10 @@ fn deadline(report: &Report) -> Option<Text> {
         )
     };
     let strong = format!("{request} the {}", devices(now.exploited));
-    let mut rest =
-        format!("with a weakness that attackers have already used: management should {task}");
+    let mut rest = format!(
+        "with a weakness that attackers have used, or an outdated system of a kind that they \
+         attack: management should {task}"
+    );
     if now.other_serious > 0 {
         rest += &format!(", and present a plan for the other {others} with a serious weakness");
     }

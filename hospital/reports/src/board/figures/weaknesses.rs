@@ -72,12 +72,14 @@ impl Weakness {
     }
 
     pub(super) fn new(finding: &Finding, on: &[&Occurrence], now_ms: u64) -> Self {
-        let mut counts = BTreeMap::<_, usize>::new();
+        // Lists spell the vendor of one model in several ways.
+        let mut counts = BTreeMap::new();
         for it in on.iter().filter(|it| !it.model.is_empty()) {
-            let model = phrases::make(&it.vendor, &it.model);
-            *counts.entry(model.trim().to_owned()).or_default() += 1;
+            let name = phrases::make(&it.vendor, &it.model).trim().to_owned();
+            let key = it.model.to_lowercase();
+            counts.entry(key).or_insert((name, 0_usize)).1 += 1;
         }
-        let mut models = Vec::from_iter(counts);
+        let mut models = Vec::from_iter(counts.into_values());
         models.sort_by_key(|(_, count)| Reverse(*count));
         let advisory = finding.advisory.as_ref();
         let vulnerabilities = advisory.map_or(&[][..], |it| &it.vulnerabilities);
