@@ -3677,6 +3677,9 @@ pub struct ListFindingsResponse {
     /// Why the list may be incomplete or out of date; sentences for people.
     #[prost(string, repeated, tag = "5")]
     pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether a feed of CVE records has yet to be searched for a maker of the inventory.
+    #[prost(bool, tag = "6")]
+    pub are_feeds_incomplete: bool,
 }
 /// Counts at one time. "Devices" are distinct and enrolled; "findings" have at least one device.
 #[derive(serde::Serialize)]
