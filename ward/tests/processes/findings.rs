@@ -197,9 +197,9 @@ fn answers_several_for_all_versions(stack: &Stack) {
     );
 
     enroll(stack, "mon-5", "Vitalux", "winter");
-    assert!(states(stack).contains(&"F-4 mon-5 not_affected".to_owned()));
+    assert!(states(stack).contains(&"F-3 mon-5 not_affected".to_owned()));
     assert_eq!(json_of(stack, "finding decisions")[0]["state"], "in_force");
-    json_of(stack, "finding reopen F-4 --reason mistake");
+    json_of(stack, "finding reopen F-3 --reason mistake");
     assert_eq!(json_of(stack, "finding decisions")[1]["state"], "lapsed");
     assert!(states(stack)[2..].iter().all(|it| it.ends_with(" open")));
 }

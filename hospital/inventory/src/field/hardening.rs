@@ -90,7 +90,7 @@ pub(crate) fn correction(field: Field, value: &str) -> Option<&'static str> {
         return Some("write MAC addresses such as 00:a0:37:07:76:96, with commas between them");
     }
     if field == Field::EndOfSupport && !value.is_empty() && unambiguous_day(value).is_none() {
-        return Some("write a date such as 2027-12-31, 12/2027, Q4 2027 or 2027");
+        return Some("write YYYY-MM-DD, or a period such as 12/2027, Q4 2027 or 2027");
     }
     let is_answer = value.is_empty() || Mds2Answer::parse(value).is_some();
     (Mds2Answer::FIELDS.contains(&field) && !is_answer).then_some("write yes, no, n/a or see-notes")
