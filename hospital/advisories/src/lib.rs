@@ -38,7 +38,7 @@ mod text;
 mod version;
 mod working_set;
 
-pub use catalog::{Catalog, Scope};
+pub use catalog::{Catalog, ExploitedFamily, Scope};
 pub use condition::names_windows_edition;
 pub use entry::{EntrySummary, Reading, Status};
 pub use formats::cve::CveRecord;
@@ -51,6 +51,6 @@ pub use model::{
 };
 pub use name::{Makers, maker_key, may_be_same_maker};
 pub use remedy::Remedy;
-pub use support::{ExploitedFamily, Release, SupportDates, SupportEnd, Systems};
+pub use support::{Release, SupportDates, SupportEnd, Systems};
 pub use version::compare_versions;
 pub use working_set::WorkingSet;

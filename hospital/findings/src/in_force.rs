@@ -245,11 +245,9 @@ impl Decisions {
 
         let hides = |it: &Chosen| matches!(outcome(it), Outcome::Accepted | Outcome::NotAffected);
         let all: Option<Vec<Chosen>> = each.into_iter().map(|it| it.filter(hides)).collect();
-        let end = |it: &Chosen| {
-            (
-                outcome(it) != Outcome::Accepted,
-                self.decision(*it).until_ms(),
-            )
+        let end = |chosen: &Chosen| {
+            let is_permanent = outcome(chosen) != Outcome::Accepted;
+            (is_permanent, self.decision(*chosen).until_ms())
         };
         all?.into_iter().min_by_key(end)
     }

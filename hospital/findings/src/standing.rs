@@ -44,7 +44,7 @@ pub struct StandingAnswer {
 ///
 /// As [`decide`](crate::decide); `INVALID_ARGUMENT` also if no product raises the question, or
 /// the inventory has one that does.
-pub async fn give(
+pub async fn add(
     client: &Client,
     inventory: &Snapshot,
     finding: &Finding,

@@ -142,11 +142,11 @@ impl Query {
     }
 }
 
-fn runs(row: &Row, words: &str) -> bool {
+fn runs(row: &Row, terms: &str) -> bool {
     let system = row.own_or_of_model(Field::OperatingSystem).to_lowercase();
-    let words = words.to_lowercase();
-    let is_own = |word: &str| system.split_whitespace().any(|own| own == word);
-    words.trim().is_empty() == system.is_empty() && words.split_whitespace().all(is_own)
+    let terms = terms.to_lowercase();
+    let is_own = |term: &str| system.split_whitespace().any(|own| own == term);
+    terms.trim().is_empty() == system.is_empty() && terms.split_whitespace().all(is_own)
 }
 
 impl Sort {

@@ -230,7 +230,7 @@ declare namespace collector {
     stale_sources: string[];
     unknown_system_devices: number | null;
     unchecked_system_devices: number | null;
-    asked_devices: number | null;
+    undecided_devices: number | null;
   }
   interface FindingVulnerability {
     id: string;

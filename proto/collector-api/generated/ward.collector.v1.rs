@@ -3741,7 +3741,7 @@ pub struct FindingTotals {
     /// Devices with an open question about an advisory, affected ones too. Earlier versions do not
     /// count.
     #[prost(uint64, optional, tag = "18")]
-    pub asked_devices: ::core::option::Option<u64>,
+    pub undecided_devices: ::core::option::Option<u64>,
 }
 /// One step in the history of a finding on one device.
 #[derive(serde::Serialize)]

@@ -236,7 +236,7 @@ impl Action {
         let current = state.cache.get()?;
         match self {
             Self::NotOurs { reason } => {
-                let given = standing::give(client, &current.snapshot, finding, scope, &reason);
+                let given = standing::add(client, &current.snapshot, finding, scope, &reason);
                 given.await.map(drop)
             }
             Self::Declare { value } => {

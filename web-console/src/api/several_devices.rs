@@ -47,7 +47,7 @@ pub(super) async fn edit(
     let snapshot = state.cache.get()?.snapshot;
     let mut answer = Answer::default();
     for (id, revisions) in change.devices {
-        if may_lower_life_support(snapshot.row(&id), &change.fields) {
+        if lowers_life_support(snapshot.row(&id), &change.fields) {
             let why = "it may be life support; lower its criticality on its own page";
             answer.refused.push((id, why.to_owned()));
             continue;
@@ -72,7 +72,7 @@ pub(super) async fn edit(
 }
 
 /// "Select all" names no device, and only a person who names it may take that protection away.
-fn may_lower_life_support(row: Option<&Row>, changes: &Changes) -> bool {
+fn lowers_life_support(row: Option<&Row>, changes: &Changes) -> bool {
     let criticality = changes.get(&Field::Criticality);
     criticality.is_some_and(|new| standard_criticality(new.trim()) != MOST_CRITICAL)
         && row.is_none_or(|row| row.criticality == MOST_CRITICAL)

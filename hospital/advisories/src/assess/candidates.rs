@@ -381,7 +381,10 @@ pub(super) fn products_in_question<'a>(
     let open = candidates
         .iter()
         .filter(|it| !it.outcome(device).is_cleared());
-    let products = BTreeSet::from_iter(open.map(|it| it.entry.subject.listed_product()));
+    let products = BTreeSet::from_iter(open.map(|candidate| ListedProduct {
+        vendor: candidate.entry.subject.vendor_text.clone(),
+        name: candidate.entry.subject.name.clone(),
+    }));
     Vec::from_iter(products)
 }
 

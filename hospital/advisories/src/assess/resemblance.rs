@@ -122,10 +122,10 @@ fn search_prose(
             _ if is_by_chance(mention, model, fit) => false,
             Relation::Same => fit.is_specific || (is_whole && fit.level == Level::Exact),
             Relation::Mentioned => {
-                let has_word = fit.keys & !model.keys(Term::is_number) != 0;
+                let has_letters = fit.keys & !model.keys(Term::is_number) != 0;
                 fit.is_specific
                     && fit.likeness != Likeness::Inferred
-                    && (is_whole || (has_word && fit.level <= Level::Shortened))
+                    && (is_whole || (has_letters && fit.level <= Level::Shortened))
             }
             Relation::Unknown | Relation::Other => {
                 is_whole && fit.is_specific && mention.source == Source::Title

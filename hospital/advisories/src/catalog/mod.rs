@@ -1,17 +1,19 @@
 //! All documents together.
 
+mod family;
 mod index;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use self::family::ExploitedFamily;
 use self::index::Index;
 use crate::assess::{Hit, Relation, assess, weight, worse};
 use crate::device::Device;
 use crate::indicator::Indicators;
 use crate::model::{Advisory, Assessment, Document, Epss, Kev, Product, Verdict};
-use crate::support::{ExploitedFamily, Release, Systems};
+use crate::support::{Release, Systems};
 
 /// The newest revision of each advisory, and the newest KEV catalog and EPSS scores.
 #[derive(Debug, Default)]

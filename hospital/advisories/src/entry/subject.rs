@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::listing::Listing;
 use crate::condition::Condition;
 use crate::limits::NAMES_MAX;
-use crate::model::ListedProduct;
 use crate::name::{Form, Model, Name, Role, Term, Vendor, expand, split};
 use crate::text::{has_digit, is_among, split_once, split_parentheses, tokens};
 use crate::version::{Typed, Versions};
@@ -102,13 +101,6 @@ impl Subject {
             versions: Arc::new(versions),
             models: models.map(|models| models.join(", ")),
             conditions,
-        }
-    }
-
-    pub(crate) fn listed_product(&self) -> ListedProduct {
-        ListedProduct {
-            vendor: self.vendor_text.clone(),
-            name: self.name.clone(),
         }
     }
 

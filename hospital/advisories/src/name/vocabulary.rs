@@ -168,9 +168,9 @@ fn listed(file: &str) -> HashSet<&str> {
 
 /// Whether hardly a text about another trade has this word.
 pub(crate) fn is_of_health_care(token: &str) -> bool {
-    const WORDS: &str = "medical medizintechnik healthcare healthineers diagnostics patient \
+    const TERMS: &str = "medical medizintechnik healthcare healthineers diagnostics patient \
         patients clinical hospital hospitals dicom hl7 pacs radiology radiotherapy ultrasound \
         mammography angiography tomography ct mr mri spect ecg infusion anesthesia defibrillator \
         defibrillators ventilator ventilators endoscope endoscopes";
-    crate::text::is_among(token, WORDS)
+    crate::text::is_among(token, TERMS)
 }

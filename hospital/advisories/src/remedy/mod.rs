@@ -89,8 +89,8 @@ impl Assessment {
                 .collect(),
         };
 
-        let says_nothing = |at: &usize| strongest(advisory, &evidence, *at).is_none();
-        if remedy.fixable.is_empty() && self.vulnerabilities.iter().all(says_nothing) {
+        let has_no_claim = |at: &usize| strongest(advisory, &evidence, *at).is_none();
+        if remedy.fixable.is_empty() && self.vulnerabilities.iter().all(has_no_claim) {
             return self.with_end_of_range(remedy, name);
         }
         remedy

@@ -3,7 +3,6 @@
 //! `dates.txt` has the dates that Ward ships, with their sources.
 
 mod builds;
-mod family;
 mod numbered;
 mod release;
 mod terms;
@@ -12,7 +11,6 @@ mod windows;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use self::family::ExploitedFamily;
 pub use self::release::{Release, SupportEnd};
 use self::terms::{is_among, is_number, terms};
 use crate::name::differ_by_one_edit;

@@ -51,7 +51,7 @@ impl Release {
     }
 
     /// Such as `Oracle Solaris`.
-    pub(super) fn product_name(&self) -> String {
+    pub(crate) fn product_name(&self) -> String {
         Vec::from_iter(self.product.split('-').map(spelled)).join(" ")
     }
 }

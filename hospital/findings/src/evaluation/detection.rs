@@ -112,8 +112,8 @@ impl Detection<'_> {
         if let Some(question) = self.question() {
             // That of 0.4.0 changes with the file. Its answers last as long as the present ones.
             let unchanged = former.filter(|it| it.match_digest == question.match_digest);
-            let released = unchanged.map_or(&question.released_match_digest, |it| {
-                &it.released_match_digest
+            let released = unchanged.map_or(&question.released_match_digest, |stored| {
+                &stored.released_match_digest
             });
             occurrence.released_match_digest.clone_from(released);
             occurrence.match_digest.clone_from(&question.match_digest);

@@ -54,7 +54,7 @@ pub fn count(register: &Register, input: &Input<'_>) -> FindingTotals {
             .count() as u64,
         unknown_system_devices: Some(support::unknown_systems(input).len() as u64),
         unchecked_system_devices: Some(support::unchecked_systems(input) as u64),
-        asked_devices: Some(undecided.len() as u64),
+        undecided_devices: Some(undecided.len() as u64),
         missing_sources: sources::missing(input),
         stale_sources: sources::stale(input),
         ..FindingTotals::default()

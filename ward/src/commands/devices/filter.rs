@@ -120,7 +120,7 @@ impl Filter {
         snapshot: &'a Snapshot,
     ) -> Result<Vec<&'a Row>, Failure> {
         let mut rows = self.select_in_inventory(snapshot)?;
-        let wanted = match self.support {
+        let requested = match self.support {
             None => return Ok(rows),
             Some(Support::Ended) => SupportState::Ended,
             Some(Support::Ending) => SupportState::Ending,
@@ -129,7 +129,7 @@ impl Filter {
 
         let all = Box::pin(Findings::connect(client).await?.all()).await?;
         let states = support::by_device(&all);
-        rows.retain(|row| states.get(&row.id) == Some(&wanted));
+        rows.retain(|row| states.get(&row.id) == Some(&requested));
         Ok(rows)
     }
 

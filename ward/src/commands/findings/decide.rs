@@ -137,7 +137,7 @@ pub(super) async fn run(client: &Client, format: Format, entered: Entered) -> Re
             return print(format, &store(client, finding, &choice).await?);
         };
 
-        let given = standing::give(client, inventory, finding, choice.scope, &choice.reason);
+        let given = standing::add(client, inventory, finding, choice.scope, &choice.reason);
         let given = Given {
             finding: finding.id(),
             products: given.await?,

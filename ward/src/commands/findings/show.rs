@@ -113,13 +113,13 @@ fn of_question(finding: &Finding) -> Vec<(&'static str, String)> {
     {
         *models.entry((ModelVersion::of(on), &on.state)).or_default() += 1;
     }
-    let models = models.into_iter().map(|((it, state), count)| {
-        let name = make(&it.vendor, &it.model);
+    let models = models.into_iter().map(|((product, state), count)| {
+        let name = make(&product.vendor, &product.model);
         let devices = counted(count, "device");
         let state = state.replace('_', " ");
         (
             "Model",
-            format!("{name} \"{}\": {devices}, {state}", it.version),
+            format!("{name} \"{}\": {devices}, {state}", product.version),
         )
     });
     products

@@ -70,14 +70,14 @@ impl Output for Imported<'_> {
             "changed"
         };
 
-        let replaced = String::from_iter(self.replaced.iter().map(|it| {
+        let replaced = String::from_iter(self.replaced.iter().map(|value| {
             let Change {
                 field,
                 before,
                 after,
-            } = &it.change;
+            } = &value.change;
             let field = field.spaced_name();
-            let line = format!("{}: the {field} {after} replaces {before}", it.model);
+            let line = format!("{}: the {field} {after} replaces {before}", value.model);
             format!("{}\n", visible_value(&line))
         }));
 

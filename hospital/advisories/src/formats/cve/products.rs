@@ -196,7 +196,7 @@ impl Reader<'_> {
                 "{} {}",
                 entry.subject.vendor_text, entry.subject.name
             ));
-            let is_own = |word: &str| tokens(&own).any(|token| token.eq_ignore_ascii_case(word));
+            let is_own = |term: &str| tokens(&own).any(|token| token.eq_ignore_ascii_case(term));
             entry.versions.is_read() && tokens(&name).all(is_own)
         })
     }

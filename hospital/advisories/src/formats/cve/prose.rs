@@ -36,7 +36,7 @@ fn of_sentence(sentence: &str) -> Vec<Phrase> {
     let spaced = sentence.replace(',', ", ");
     let pieces: Vec<&str> = spaced.split_whitespace().collect();
     let is_denial = DENIALS.iter().any(|denial| sentence.contains(denial));
-    let is_near_fix = tokens(sentence).any(|it| is_among(it, FIXES) || is_among(it, FIX_WORDS));
+    let is_near_fix = tokens(sentence).any(|it| is_among(it, FIXES) || is_among(it, FIX_TERMS));
 
     let mut phrases = Vec::new();
     let mut is_about_fix = false;
@@ -160,7 +160,7 @@ const CONTINUATIONS: &str =
     "and or & with without except excluding as plus possibly onwards for on";
 /// The versions after one of these are not the affected ones.
 const FIXES: &str = "fixed patched resolved addressed corrected upgrade upgrading updating";
-const FIX_WORDS: &str = "fix fixes patch patches addresses resolves corrects mitigates update";
+const FIX_TERMS: &str = "fix fixes patch patches addresses resolves corrects mitigates update";
 const DENIALS: [&str; 5] = [
     "not affect",
     "not impact",

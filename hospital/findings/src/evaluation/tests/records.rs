@@ -25,7 +25,7 @@ fn record(number: u32, product: &str) -> Value {
 }
 
 /// F-1 asks whether two models are the Dosimax Hub.
-fn asked() -> Site {
+fn in_question() -> Site {
     let mut site = Site::default();
     site.enroll("a", "Dosimax 40", "autumn");
     site.enroll("b", "Dosimax 50", "spring");
@@ -42,7 +42,7 @@ fn state(site: &Site, number: u64, device: &str) -> String {
 
 #[test]
 fn an_answer_lapses_only_when_products_or_description_change() {
-    let mut site = asked();
+    let mut site = in_question();
     site.answer(1, Outcome::AnotherProduct);
     site.evaluate();
 
@@ -62,7 +62,7 @@ fn an_answer_lapses_only_when_products_or_description_change() {
 
 #[test]
 fn a_standing_answer_covers_later_records_but_no_later_model() {
-    let mut site = asked();
+    let mut site = in_question();
     let models = ["Dosimax 40", "Dosimax 50"];
     site.answer_for_product("Dosimax Hub", Outcome::AnotherProduct, &models);
     site.add(&record(1002, "DOSIMAX hub").to_string());
@@ -79,7 +79,7 @@ fn a_standing_answer_covers_later_records_but_no_later_model() {
 
 #[test]
 fn a_standing_answer_hides_no_affected_device_and_no_other_product() {
-    let mut site = asked();
+    let mut site = in_question();
     site.enroll("hub", "Dosimax Hub", "2.1");
     let models = ["Dosimax 40", "Dosimax 50", "Dosimax Hub"];
     site.answer_for_product("Dosimax Hub", Outcome::AnotherProduct, &models);
@@ -98,7 +98,7 @@ fn a_standing_answer_hides_no_affected_device_and_no_other_product() {
 
 #[test]
 fn a_decided_question_of_a_former_release_retains_its_number() {
-    let mut site = asked();
+    let mut site = in_question();
     site.decide(1, Outcome::NotAffected, model("Dosimax 50"), "spring");
     site.evaluate();
 

@@ -50,7 +50,7 @@ pub(super) fn groups(report: &Report) -> Option<Section> {
 fn overlap(it: &Exposure) -> String {
     let parts = [
         (it.accepted, "had an accepted risk"),
-        (it.asked, "awaited clarification of a warning"),
+        (it.undecided, "awaited clarification of a warning"),
         (it.unmatched, "had no recorded model"),
     ];
     let parts = parts.into_iter().filter(|(value, _)| *value > 0);

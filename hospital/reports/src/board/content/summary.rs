@@ -133,7 +133,7 @@ fn unchecked(report: &Report, it: &Exposure) -> Option<String> {
         return Some(text.to_owned());
     }
     let causes = [
-        (it.unmatched + it.asked > 0 || it.has_unchecked_systems())
+        (it.unmatched + it.undecided > 0 || it.has_unchecked_systems())
             .then_some("some devices are not fully checked"),
         (report.has_old_feeds()).then_some("the lists of known weaknesses are out of date"),
     ];
@@ -277,12 +277,12 @@ fn gaps(report: &Report) -> Option<Text> {
         return Some(Text::new("Have the manufacturers' warnings loaded.", rest));
     }
     let unmatched = devices(now.unmatched);
-    let questions = devices(now.asked);
+    let questions = devices(now.undecided);
     let systems = now.unknown_systems.unwrap_or(0);
     let tasks = [
         (now.unmatched > 0).then(|| format!("record the model of {unmatched}")),
         (systems > 0).then(|| format!("record the operating system of {}", devices(systems))),
-        (now.asked > 0).then(|| {
+        (now.undecided > 0).then(|| {
             format!("clarify for {questions} whether a manufacturer's security warning applies")
         }),
         (report.has_old_feeds()).then(|| "load current lists of known weaknesses".to_owned()),

@@ -24,7 +24,7 @@ pub(crate) struct Exposure {
     /// With an open question, and not known to be affected by an advisory.
     pub(crate) questions: u64,
     /// All with an open question.
-    pub(crate) asked: u64,
+    pub(crate) undecided: u64,
     /// Those whose operating system is not known; `None` if they were not counted.
     pub(crate) unknown_systems: Option<u64>,
     /// Those whose system is known, but was not compared with the weaknesses that attackers use.
@@ -61,7 +61,7 @@ impl Exposure {
             accepted: totals.accepted_devices,
             unmatched: totals.unmatched_devices,
             questions: totals.question_devices,
-            asked: totals.asked_devices.unwrap_or(totals.question_devices),
+            undecided: totals.undecided_devices.unwrap_or(totals.question_devices),
             unknown_systems: totals.unknown_system_devices,
             unchecked_systems: totals.unchecked_system_devices,
             advisories: totals.advisories,

@@ -6,8 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use super::release::Release;
 use crate::model::Exploited;
+use crate::support::Release;
 use crate::text::{is_among, tokens};
 
 /// A family of operating systems, with its entries of the KEV catalog.
@@ -32,8 +32,8 @@ struct Family {
 impl<'a> ExploitedFamily<'a> {
     pub(crate) fn of(release: &Release, all: impl Iterator<Item = &'a Exploited>) -> Option<Self> {
         let system = release.product.as_str();
-        let first_word = tokens(system).next()?;
-        let family = FAMILIES.iter().find(|it| is_among(first_word, it.systems));
+        let first = tokens(system).next()?;
+        let family = FAMILIES.iter().find(|it| is_among(first, it.systems));
 
         let mut seen = HashSet::new();
         let mut entries: Vec<&Exploited> = all
@@ -53,14 +53,14 @@ impl<'a> ExploitedFamily<'a> {
 impl Family {
     fn has(&self, entry: &Exploited) -> bool {
         entry.vendor.eq_ignore_ascii_case(self.vendor)
-            && tokens(&entry.product).any(|word| is_among(word, self.products))
+            && tokens(&entry.product).any(|term| is_among(term, self.products))
     }
 }
 
 /// Whether an entry names a system such as `oracle-solaris` or `freebsd`.
 fn is_named(system: &str, entry: &Exploited) -> bool {
-    let words = tokens(&entry.vendor).chain(tokens(&entry.product));
-    tokens(system).all(|own| words.clone().any(|word| word.eq_ignore_ascii_case(own)))
+    let terms = tokens(&entry.vendor).chain(tokens(&entry.product));
+    tokens(system).all(|own| terms.clone().any(|term| term.eq_ignore_ascii_case(own)))
 }
 
 /// Whether it is used over the network, and whether by ransomware.
