@@ -3,21 +3,25 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command, Output};
 
 use serde_json::Value;
+use tempfile::NamedTempFile;
 
 use crate::archive::{message, send_messages};
 use crate::full_disk::SmallDisk;
 use crate::gateways::echo;
 use crate::harness::{Stack, free_address, wait_for};
-use crate::readiness::{address, until_printed, until_served};
+use crate::readiness::until_printed;
 use crate::routes::{json_of, run};
 use crate::servers::Server;
 use crate::typing::assert_prints;
 
 /// A process that runs without `ward up`, until it is killed.
-struct Process(Child);
+struct Process {
+    child: Child,
+    log: NamedTempFile,
+}
 
 impl Process {
     fn edge(stack: &Stack) -> Self {
@@ -31,14 +35,24 @@ impl Process {
     fn start(stack: &Stack, verb: &[&str], config: &str) -> Self {
         let mut command = stack.verb(verb);
         command.arg("--config").arg(stack.dir().join(config));
-        Self(command.stderr(Stdio::null()).spawn().unwrap())
+
+        let log = NamedTempFile::new().unwrap();
+        let child = command.stderr(log.reopen().unwrap()).spawn().unwrap();
+        Self { child, log }
+    }
+
+    fn until_logged(&self, text: &str) {
+        wait_for(&format!("the log to have {text:?}"), || {
+            let log = fs::read_to_string(&self.log).ok()?;
+            log.contains(text).then_some(())
+        });
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        self.0.kill().unwrap_or_default();
-        self.0.wait().unwrap();
+        self.child.kill().unwrap_or_default();
+        self.child.wait().unwrap();
     }
 }
 
@@ -164,7 +178,7 @@ fn a_gateway_on_a_read_only_folder_is_not_said_to_be_stopped() {
     let error = |command| String::from_utf8(at_edge(&stack, command).stderr).unwrap();
     assert!(error("status").contains("start it first"));
 
-    let _edge = Process::edge(&stack);
+    let edge = Process::edge(&stack);
     for command in ["status", "flows"] {
         wait_for("the true error", || {
             error(command)
@@ -173,9 +187,8 @@ fn a_gateway_on_a_read_only_folder_is_not_said_to_be_stopped() {
         });
     }
 
-    // It has tried its admin socket once it answers.
-    let ops = address(&stack, "edge/gateway.toml", ["ops", "listen"]);
-    until_served(ops, "/metrics", &["ward_"]);
+    // It serves its metrics before it tries the socket, and would get that after the remount.
+    edge.until_logged("the admin socket cannot be made");
     remount(&stack, "edge", "rw");
     assert!(error("isolate mon-1").contains("NOT known to be in force"));
 }
