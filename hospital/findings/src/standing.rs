@@ -1,18 +1,18 @@
 //! Standing answers: "this product of that vendor is not ours" (ADR 0119).
 //!
-//! One is a decision about a product, for all models that the inventory has when it is given. It
+//! One is a decision about a product, for models that the inventory has when it is given. It
 //! answers the questions that this product raises, also in later advisories, and hides no finding.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use advisories::may_be_same_maker;
+use advisories::ListedProduct;
 use collector_api::v1::Finding;
 use common::document::DocumentKind;
 use common::error::Error;
 use common::reason::Reason;
+use inventory::Snapshot;
 use inventory::documents::{Named, check_length, load};
 use inventory::limits::TEXT_BYTES_MAX;
-use inventory::{Snapshot, same_model};
 use kms_client::Client;
 use serde::Serialize;
 
@@ -38,7 +38,7 @@ pub struct StandingAnswer {
 }
 
 /// Gives a standing answer about each product that raises the question `finding` on the devices of
-/// `scope`, and returns these products.
+/// `scope`, and returns these products. It holds for the models that `scope` names, or else for all.
 ///
 /// # Errors
 ///
@@ -51,6 +51,12 @@ pub async fn add(
     scope: Scope,
     reason: &str,
 ) -> Result<Vec<StandingProduct>, Error> {
+    if matches!(scope, Scope::Devices(_)) {
+        return Err(Error::invalid(
+            "a standing answer is about models; name no single device",
+        ));
+    }
+
     let choice = Choice {
         outcome: Outcome::AnotherProduct,
         until_ms: 0,
@@ -65,22 +71,22 @@ pub async fn add(
     let products = BTreeMap::from_iter(listed.map(StandingProduct::of).map(|it| (it.id(), it)));
     if chosen.iter().any(|on| on.products.is_empty()) || products.len() > STANDING_PRODUCTS_MAX {
         return Err(Error::invalid(format!(
-            "{} has no standing answer, since its advisory names a model of yours exactly, or not \
+            "{} has no standing answer, since its advisory names a model of yours, or not \
              just a few products; give another answer, or answer for some of its models",
             finding.id()
         )));
     }
 
     let rows = inventory.rows.iter().filter(|row| row.is_in_service());
-    let mut members = BTreeSet::from_iter(rows.map(|row| class_of(&described_device(row))));
-    members.retain(|who| matches!(who, Who::Model { .. }));
-    members.extend(chosen.iter().map(|on| class_of(on)));
+    let mut models = BTreeSet::from_iter(rows.map(|row| class_of(&described_device(row))));
+    models.retain(|who| matches!(who, Who::Model { .. }));
 
-    if let Some(own) = products.values().find(|it| is_in(inventory, it)) {
-        return Err(Error::invalid(format!(
-            "{own} is in your inventory; if the devices of {} are another product, answer that",
-            finding.id()
-        )));
+    let mut members = BTreeSet::from_iter(chosen.iter().map(|on| class_of(on)));
+    if !matches!(choice.scope, Scope::Models(_)) {
+        for product in products.values() {
+            check_is_foreign(product, &models)?;
+        }
+        members.extend(models);
     }
 
     // Each is tried even if one waits for a second operator, so that all can be approved at once.
@@ -94,12 +100,22 @@ pub async fn add(
     waiting.map_or(Ok(products.into_values().collect()), Err)
 }
 
-fn is_in(inventory: &Snapshot, product: &StandingProduct) -> bool {
-    let mut rows = inventory.rows.iter().filter(|row| row.is_in_service());
-    rows.any(|row| {
-        let [vendor, model] = row.declared_make();
-        same_model(model, &product.name) && may_be_same_maker(vendor, &product.vendor)
-    })
+fn check_is_foreign(product: &StandingProduct, models: &BTreeSet<Who>) -> Result<(), Error> {
+    let listed = ListedProduct {
+        vendor: product.vendor.clone(),
+        name: product.name.clone(),
+    };
+    for who in models {
+        if let Who::Model { vendor, model } = who
+            && listed.has_model(vendor, model)
+        {
+            return Err(Error::invalid(format!(
+                "{product} is in your inventory, as {model}; answer that the devices in question \
+                 are another product, or answer for some models"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Those that are in force, by vendor and product.

@@ -55,7 +55,7 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
     publish("NV-3", "CVE-2024-1003");
     json_of(
         &stack,
-        "device enroll dock --vendor Norvane --model Cardiosan-Dock --software-version 9",
+        "device enroll dock --vendor Norvane --model Cardiosan-Dock --software-version 2.1",
     );
     let owned = run(&stack, "finding answer F-4 not-ours --reason none");
     assert_refused(&owned, "INVALID_ARGUMENT", "is in your inventory");
@@ -73,4 +73,8 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
     assert_prints(run(&stack, &line), &["is withdrawn"]);
     assert_eq!(count("ecg-1 open"), 2);
     assert_prints(run(&stack, "finding standing list"), &["No standing"]);
+
+    let for_one = "finding answer F-4 not-ours --model Cardiosan-50 --reason none";
+    assert_prints(run(&stack, for_one), &["is not ours"]);
+    assert_eq!(["ecg-1 open", "ecg-2 not_affected"].map(count), [2, 2]);
 }

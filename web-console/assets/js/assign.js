@@ -15,8 +15,14 @@ import { selectedList, severalResult } from "./several.js";
 export function work({ assignment, open_devices: open }, nowMs) {
   const { assignee = "", due = "" } = assignment ?? {};
   const isOverdue = open > 0 && due !== "" && due < date(nowMs);
-  const day = isOverdue ? badge([`Overdue: ${due}`, "alert", "bad"]) : due && `due ${due}`;
-  return [assignee, assignee && day && " ", day && h("small", { class: "nowrap" }, day)];
+  const day = due && h("small", { class: "nowrap" }, `due ${due}`);
+  return [
+    assignee,
+    assignee && day && " ",
+    isOverdue && badge(["Overdue", "alert", "bad"]),
+    isOverdue && " ",
+    day,
+  ];
 }
 
 /**

@@ -5,8 +5,9 @@ import { ACTIONS, actionOf, decisionFields, fits } from "./decisions.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice } from "./fields.js";
-import { count, number } from "./format.js";
+import { count, number, sentence } from "./format.js";
 import { note } from "./labels.js";
+import { QUESTION } from "./ratings.js";
 import { productsOf, scopeFields, scopeOf } from "./scope.js";
 import { selectedList, severalResult } from "./several.js";
 
@@ -40,19 +41,34 @@ export async function decideSeveral(numbers, done) {
   if (!all) return;
 
   const [fields, effect] = [h("div", { class: "fields" }), h("div", { class: "fields" })];
-  const scope = h("div", { class: "fields" });
   const actions = OFFERED.filter((action) => all.some((it) => fits(action, it)));
   const outcomes = outcomeField(actions, fields, (action) => {
     decided = all.filter((it) => fits(action, it));
     dialog.submit.disabled = decided.length === 0;
-    update(effect, appliesTo(action, decided, all.length));
     const [data] = decided;
-    if (id && data) scope.replaceChildren(...scopeFields({ action, data, selected: [] }));
+    if (id && data) effect.replaceChildren(...scopeFields({ action, data, selected: [] }));
+    else update(effect, appliesTo(action, decided, all.length));
   });
   dialog.submit.disabled = true;
-  dialog.fields.append(outcomes, fields, scope, effect);
-  update(effect, appliesTo("", all, all.length));
+  dialog.fields.append(...(id ? all.flatMap(reasons) : []), outcomes, fields, effect);
+  if (!id) update(effect, appliesTo("", all, all.length));
   outcomes.querySelector("input")?.focus();
+}
+
+/**
+ * Why a single finding is open.
+ * @param {SelectedFinding} data
+ */
+function reasons({ finding, products }) {
+  const own = "“Not ours” is no answer here: the advisory names your model, or no single product.";
+  const isQuestion = finding.rule === QUESTION;
+  return [
+    h("p", {}, sentence(finding.why)),
+    ...(products.length > 0
+      ? [h("p", {}, h("b", {}, `In question: ${products.join("; ")}.`))]
+      : []),
+    ...(isQuestion && products.length === 0 ? [h("p", { class: "aside" }, own)] : []),
+  ];
 }
 
 /**

@@ -118,7 +118,7 @@ export function openDecision(draft, done) {
     async done(affected) {
       waitingDecisions.delete(data.finding.number);
       await done(`It is recorded for ${id}.`);
-      if (affected?.length) dialog.finish(stillAffected(id, affected));
+      if (affected?.length) dialog.finish(stillOpen(id, action, affected));
     },
     waiting(message) {
       waitingDecisions.set(data.finding.number, { draft: { ...draft, values: sent }, message });
@@ -132,19 +132,21 @@ export function openDecision(draft, done) {
 
 /**
  * @param {string} id
+ * @param {string} action
  * @param {collector.Occurrence[]} devices
  */
-function stillAffected(id, devices) {
+function stillOpen(id, action, devices) {
   const reason = (/** @type {collector.Occurrence} */ it) => {
     const why = sentence(it.missing_evidence || it.why);
     const next = "Ward checks again when it reports the new version.";
-    return it.stated_version
+    return it.stated_version && action === "patch"
       ? `The device still reports ${it.stated_version}. ${why} ${next}`
       : why;
   };
   const reasons = [...new Set(devices.map(reason))];
   const where = count(devices.length, "device");
-  const text = `The version is recorded, but ${id} stays open on ${where}`;
+  const what = action === "patch" ? "version" : "answer";
+  const text = `The ${what} is recorded, but ${id} stays open on ${where}`;
   return note("warn", `${text}. ${reasons.slice(0, REASONS_SHOWN).join(" ")}`);
 }
 

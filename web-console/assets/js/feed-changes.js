@@ -57,6 +57,7 @@ export function uploadFiles(done) {
   /** @type {string[][]} */
   let read = [];
   const files = h("input", { type: "file", multiple: true, required: true });
+  const name = textField("name", "Name of the feed", "uploads", { required: true });
   /** @type {ChangeDialog} */
   const dialog = new ChangeDialog({
     id: (values) => String(values.get("name")),
@@ -82,8 +83,8 @@ export function uploadFiles(done) {
   });
   dialog.fields.append(
     h("p", {}, "CSAF advisories, CVE records, the KEV catalog, EPSS scores or dates of support."),
-    textField("name", "Name of the feed", "", { required: true }),
     h("label", { class: "text" }, h("span", {}, "Files"), files),
+    name,
   );
   dialog.fields.querySelector("input")?.focus();
 }

@@ -91,15 +91,20 @@ function offeredScopes({ action, data, selected }) {
   const isAnswer = data.finding.rule === QUESTION && action.endsWith("affected");
   const isForAllVersions = FOR_ALL_VERSIONS.includes(action);
   const isForModel =
-    (isForAllVersions && action !== "declare") || (isAnswer && all.every((it) => it.version));
-  const later = isForAllVersions ? "all of their models" : "later ones of this model and version";
+    (isForAllVersions && action !== "declare") || (isAnswer && all.some((it) => it.version));
+  const later = isForAllVersions
+    ? "all of their models"
+    : "later ones of the same model and version";
   const hasClass = !isForModel && !["patch", "confirm_ends", "declare"].includes(action);
+  const hasSelected = selected.length > 0 && action !== "not_ours";
+  const whole = isForModel ? `${devices}, and ${later}` : devices;
+  const some = `Only the models that I tick${isForModel ? ", with their later devices" : ""}`;
 
   /** @type {[string, string, boolean][]} */
   const scopes = [
-    ["devices", `The selected: ${count(selected.length, "device")}`, selected.length > 0],
-    ["finding", isForModel ? `${devices}, and ${later}` : devices, true],
-    ["models", "Only the models that I tick", productsOf(action, data).length > 1],
+    ["devices", `The selected: ${count(selected.length, "device")}`, hasSelected],
+    ["finding", action === "not_ours" ? "Every model that we have today" : whole, true],
+    ["models", some, productsOf(action, data).length > 1],
     ["class", `${devices}, and all of their class with these versions, later ones too`, hasClass],
   ];
   return scopes.filter(([, , isOffered]) => isOffered).map(([scope, text]) => [scope, text]);

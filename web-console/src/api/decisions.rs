@@ -101,7 +101,7 @@ struct Refused {
     message: String,
 }
 
-/// After an installation, answers with those of its devices that are still affected.
+/// After an installation or a declaration, answers with the devices that still have the finding.
 pub(super) async fn apply(
     state: &State,
     session: &Session,
@@ -114,10 +114,15 @@ pub(super) async fn apply(
     let findings = Findings { collector };
     let finding = Box::pin(findings.get(number)).await.map_err(unchanged)?;
     let scope = change.scope.check(&finding)?;
-    let is_installation = matches!(change.action, Action::Install { .. });
+    let may_stay_open = matches!(
+        change.action,
+        Action::Install { .. } | Action::Declare { .. }
+    );
     let changes_inventory = change.action.changes_inventory();
-    let chosen = affected(&finding, &scope).unwrap_or_default();
-    let chosen = Scope::Devices(chosen.into_iter().map(|it| it.device_id.clone()).collect());
+    let ids = chosen(&finding, &scope)
+        .into_iter()
+        .map(|it| it.device_id.clone());
+    let devices = Scope::Devices(ids.collect());
 
     let applied = Box::pin(change.action.apply(state, &actor.client, &finding, scope)).await;
     if changes_inventory {
@@ -127,8 +132,8 @@ pub(super) async fn apply(
     state.cache.refresh_findings().await;
 
     // The change is made, so a failure to read its effect is no error.
-    if is_installation && let Ok(after) = Box::pin(findings.get(number)).await {
-        return exchange::json(&affected(&after, &chosen).unwrap_or_default());
+    if may_stay_open && let Ok(after) = Box::pin(findings.get(number)).await {
+        return exchange::json(&chosen(&after, &devices));
     }
     exchange::json(&())
 }

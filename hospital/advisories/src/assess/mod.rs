@@ -5,6 +5,7 @@
 mod candidates;
 mod compared;
 mod outcome;
+mod own_model;
 mod proof;
 mod resemblance;
 mod unnamed;
@@ -18,10 +19,10 @@ pub(crate) use self::compared::Relation;
 use self::outcome::{Outcome, Strength};
 use self::proof::{Answer, Proof};
 use crate::device::Device;
-use crate::entry::{Entry, Source};
+use crate::entry::Entry;
 use crate::limits::REMEDIATIONS_MAX;
 use crate::model::{Advisory, Assessment, Content, Remediation, Verdict};
-use crate::name::{Level, Naming, compare};
+use crate::name::{Level, Naming};
 
 /// What one advisory shares with a device.
 #[derive(Default)]
@@ -51,21 +52,11 @@ pub(crate) fn assess(
 
     // "That product is not ours" is no answer if its maker has named the device's own model.
     let is_about_product = !found.products.is_empty() && hit.relation == Relation::Same;
-    if is_about_product && names_exactly(&advisory.content, hit, device) {
+    let positions = hit.entries.iter().map(|(position, _)| *position);
+    if is_about_product && own_model::is_in(&advisory.content, positions, device) {
         found.products.clear();
     }
     Some(found)
-}
-
-/// Whether an entry of a related vendor, or the prose, has the model and nothing else.
-fn names_exactly(content: &Content, hit: &Hit, device: &Device) -> bool {
-    let related = hit.entries.iter().filter(|(_, is_related)| *is_related);
-    let listed = related.flat_map(|(at, _)| &content.entries[*at].subject.names);
-    let mentions = content.mentions.near(&device.model);
-    let mentioned = mentions.filter(|it| it.source != Source::Denial);
-
-    let mut names = listed.chain(mentioned.map(|it| &it.name));
-    names.any(|name| compare(name, &device.model, &[]).is_some_and(|it| it.level == Level::Exact))
 }
 
 fn verdict(

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use advisories::{Catalog, CveRecord, Makers, Verdict, WorkingSet, parse};
+use advisories::{Catalog, CveRecord, ListedProduct, Makers, Verdict, WorkingSet, parse};
 use serde_json::{Value, json};
 
 use crate::support::{answer, catalog, check_table, device, document};
@@ -389,5 +389,20 @@ fn a_question_names_no_product_if_the_maker_names_the_model_itself() {
         let file = record(before("Norvane", product, "3.0"), description);
         let found = answer(&catalog(&[&file]), "Lumera XS", "");
         assert_eq!((found.verdict, found.products.len()), (Verdict::Ask, count));
+    }
+}
+
+#[test]
+fn a_listed_product_has_the_models_of_its_line_but_no_sibling() {
+    for (vendor, name, model, expected) in [
+        ("Philips", "Philips Lumera™ Manager", "Lumera Manager", true),
+        ("Philips", "Lumera", "Lumera 50", true),
+        ("Philips", "Lumera Dock", "Lumera 50", false),
+        ("HP", "Lumera", "Lumera 50", false),
+        ("Norvane", "Lumera 50", "Lumera 50", false),
+    ] {
+        let [vendor, name] = [vendor, name].map(str::to_owned);
+        let listed = ListedProduct { vendor, name };
+        assert_eq!(listed.has_model("Philips", model), expected, "{listed:?}");
     }
 }

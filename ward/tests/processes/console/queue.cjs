@@ -87,7 +87,7 @@ async function filesAreUploadedAsAFeed(shared) {
   const page = (shared.page = await support.newPage(shared.browser));
   await page.goto(shared.running.url);
 
-  const records = [record("CVE-2024-1001", "Infusor"), record("CVE-2024-1002", "Cardiovista Hub")];
+  const records = [record("CVE-2024-1001", "Infusor"), record("CVE-2024-1002", "Cardiovista Dock")];
   await upload(page, [...records, catalog()]);
   await page.getByText(/2 advisories up to .*KEV catalog/).waitFor();
   await checkAccessibility(page);
@@ -129,7 +129,7 @@ async function allThatIsFilteredIsAssignedAndExported({ page }) {
   await page.getByRole("combobox", { name: "Due" }).selectOption("Overdue");
   await page.getByRole("combobox", { name: "New since" }).selectOption("Friday");
   await page.getByText("2 findings", { exact: true }).waitFor();
-  assert.match(await rows.first().innerText(), /<img src=x.*Overdue: 2001-02-03/s);
+  assert.match(await rows.first().innerText(), /<img src=x.*Overdue\s+due 2001-02-03/s);
   assert.equal(await page.locator("#planted, main img").count(), 0);
   await checkAccessibility(page);
 
@@ -172,7 +172,7 @@ async function aQuestionIsAnsweredForOneOfItsModels(shared) {
   await page.getByRole("button", { name: "Another product…" }).click();
   await page.getByLabel("Only the models that I tick").check();
   await page.getByLabel("1 × Acme Cardiovista 40").check();
-  await page.getByLabel("Reason").fill("a monitor, not the hub");
+  await page.getByLabel("Reason").fill("a monitor, not the dock");
   await checkAccessibility(page);
   await submit(page, "Save");
   assert.deepEqual(await states("cve-2024-1002"), ["mon-1 not_affected", "mon-2 open"]);
@@ -184,18 +184,18 @@ async function aStandingAnswerCoversALaterRecordUntilItIsWithdrawn({ page }) {
   await page.getByRole("button", { name: `Answer F-${number}`, exact: true }).click();
   await page.getByRole("radio", { name: /^Not ours/ }).check();
   await page.getByLabel("Reason").fill(MARKUP);
-  await page.getByRole("dialog").getByText("In question: Acme Cardiovista Hub").waitFor();
+  await page.getByRole("dialog").getByText("In question: Acme Cardiovista Dock").waitFor();
   await checkAccessibility(page);
   await submit(page, "Save");
 
-  await upload(page, [record("CVE-2024-1003", "Cardiovista Hub")]);
+  await upload(page, [record("CVE-2024-1003", "Cardiovista Dock")]);
   assert.deepEqual(await states("cve-2024-1003"), ["mon-1 not_affected", "mon-2 not_affected"]);
 
   await go(page, "Findings");
   await go(page, "Standing answers");
   await page.getByRole("cell", { name: MARKUP }).waitFor();
   await checkAccessibility(page);
-  await page.getByRole("button", { name: "Withdraw Acme Cardiovista Hub" }).click();
+  await page.getByRole("button", { name: "Withdraw Acme Cardiovista Dock" }).click();
   await page.getByLabel("Reason").fill("we have bought one");
   await submit(page, "Withdraw");
   await page.getByText("None. Answer a question").waitFor();
@@ -210,7 +210,13 @@ async function aQuestionAboutASystemHasTheFieldForItsAnswer(shared) {
   await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("That is no answer").waitFor();
-  await page.getByRole("dialog").getByLabel("Operating system, with").fill("Windows 7");
+  await page.getByRole("dialog").getByLabel("Operating system, with").fill("embedded");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText(/The answer is recorded, but F-\d+ stays open on 1 device/).waitFor();
+  await submit(page, "Close");
+
+  await page.getByLabel("Operating system, with").fill("Windows 7");
+  await page.keyboard.press("Enter");
   await submit(page, "Save");
   assert.deepEqual(await states("windows 10"), ["ct-1 resolved"]);
   assert.deepEqual(await states("windows 7"), ["ct-1 open"]);

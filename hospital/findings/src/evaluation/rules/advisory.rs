@@ -373,6 +373,7 @@ fn match_digest(checksum: u32, product: &Product, other_names: &[String]) -> Str
 }
 
 const DIGEST_BYTES: usize = 12;
-const NO_REMEDY: &str = "The advisory names no remedy. Ask the vendor for one.";
+const NO_REMEDY: &str =
+    "Ward has found no remedy for this model. Read the advisory, or ask the vendor.";
 const ANSWER: &str = "Compare the devices with the advisory's entry, or ask the vendor. Then \
                       answer whether they are affected, or correct their model and version.";

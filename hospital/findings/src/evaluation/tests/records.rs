@@ -24,12 +24,12 @@ fn record(number: u32, product: &str) -> Value {
     })
 }
 
-/// F-1 asks whether two models are the Dosimax Hub.
+/// F-1 asks whether two models are the Dosimax Dock.
 fn in_question() -> Site {
     let mut site = Site::default();
     site.enroll("a", "Dosimax 40", "autumn");
     site.enroll("b", "Dosimax 50", "spring");
-    site.add(&record(1001, "Dosimax Hub").to_string());
+    site.add(&record(1001, "Dosimax Dock").to_string());
     assert_eq!(site.evaluate(), ["F-1 a opened", "F-1 b opened"]);
     site
 }
@@ -46,7 +46,7 @@ fn an_answer_lapses_only_when_products_or_description_change() {
     site.answer(1, Outcome::AnotherProduct);
     site.evaluate();
 
-    let mut revised = record(1001, "Dosimax Hub");
+    let mut revised = record(1001, "Dosimax Dock");
     revised["cveMetadata"]["dateUpdated"] = json!("2024-02-01");
     revised["containers"]["adp"] = json!([{"metrics": [{"cvssV3_1": {"baseScore": 7.5}}]}]);
     site.add(&revised.to_string());
@@ -64,15 +64,15 @@ fn an_answer_lapses_only_when_products_or_description_change() {
 fn a_standing_answer_covers_later_records_but_no_later_model() {
     let mut site = in_question();
     let models = ["Dosimax 40", "Dosimax 50"];
-    site.answer_for_product("Dosimax Hub", Outcome::AnotherProduct, &models);
-    site.add(&record(1002, "DOSIMAX hub").to_string());
+    site.answer_for_product("Dosimax Dock", Outcome::AnotherProduct, &models);
+    site.add(&record(1002, "DOSIMAX dock").to_string());
     site.evaluate();
     assert_eq!(site.register.totals.question_devices, 0);
 
     site.enroll("c", "Dosimax 60", "autumn");
     assert_eq!(site.evaluate(), ["F-1 c opened", "F-2 c opened"]);
 
-    site.answer_for_product("Dosimax Hub", Outcome::Withdrawn, &models);
+    site.answer_for_product("Dosimax Dock", Outcome::Withdrawn, &models);
     site.evaluate();
     assert_eq!(site.register.totals.question_devices, 3);
 }
@@ -80,15 +80,15 @@ fn a_standing_answer_covers_later_records_but_no_later_model() {
 #[test]
 fn a_standing_answer_hides_no_affected_device_and_no_other_product() {
     let mut site = in_question();
-    site.enroll("hub", "Dosimax Hub", "2.1");
-    let models = ["Dosimax 40", "Dosimax 50", "Dosimax Hub"];
-    site.answer_for_product("Dosimax Hub", Outcome::AnotherProduct, &models);
+    site.enroll("dock", "Dosimax Dock", "2.1");
+    let models = ["Dosimax 40", "Dosimax 50", "Dosimax Dock"];
+    site.answer_for_product("Dosimax Dock", Outcome::AnotherProduct, &models);
     site.evaluate();
     assert_eq!(site.register.totals.affected_devices, 1);
     assert_eq!(site.register.totals.question_devices, 0);
 
-    let mut both = record(1002, "Dosimax Hub");
-    let other = record(1002, "Dosimax Dock")["containers"]["cna"]["affected"][0].take();
+    let mut both = record(1002, "Dosimax Dock");
+    let other = record(1002, "Dosimax Rack")["containers"]["cna"]["affected"][0].take();
     let listed = both["containers"]["cna"]["affected"].as_array_mut();
     listed.unwrap().push(other);
     site.add(&both.to_string());

@@ -62,7 +62,12 @@ fn made(it: &DecisionCounts) -> String {
             "warning applies",
             "warnings apply",
         ),
-        (it.not_affected, "ruled out", "warning", "warnings"),
+        (
+            it.not_affected,
+            "gave",
+            "answer that rules a warning out",
+            "answers that rule warnings out",
+        ),
         (
             it.withdrawn,
             "withdrew",
