@@ -37,8 +37,67 @@ pub struct StandingAnswer {
     members: BTreeSet<Who>,
 }
 
+/// The models that the inventory has.
+pub struct OwnModels(BTreeSet<Who>);
+
+/// What a standing answer would be about.
+struct Plan {
+    /// By their ids.
+    products: BTreeMap<String, StandingProduct>,
+    members: BTreeSet<Who>,
+}
+
+impl OwnModels {
+    #[must_use]
+    pub fn of(inventory: &Snapshot) -> Self {
+        let rows = inventory.rows.iter().filter(|row| row.is_in_service());
+        let mut models = BTreeSet::from_iter(rows.map(|row| class_of(&described_device(row))));
+        models.retain(|who| matches!(who, Who::Model { .. }));
+        Self(models)
+    }
+
+    /// Whether the whole finding can get a standing answer.
+    #[must_use]
+    pub fn permit_answer(&self, finding: &Finding) -> bool {
+        self.plan(finding, &choice(Scope::Finding, "")).is_ok()
+    }
+
+    fn plan(&self, finding: &Finding, choice: &Choice) -> Result<Plan, Error> {
+        let chosen = select(finding, choice)?;
+        let listed = chosen.iter().flat_map(|on| &on.products);
+        let products = BTreeMap::from_iter(listed.map(StandingProduct::of).map(|it| (it.id(), it)));
+        if chosen.iter().any(|on| on.products.is_empty()) || products.len() > STANDING_PRODUCTS_MAX
+        {
+            return Err(Error::invalid(format!(
+                "{} has no standing answer, since its advisory names a model of yours, or not \
+                 just a few products; give another answer, or answer for some of its models",
+                finding.id()
+            )));
+        }
+
+        let mut members = BTreeSet::from_iter(chosen.iter().map(|on| class_of(on)));
+        if !matches!(choice.scope, Scope::Models(_)) {
+            for product in products.values() {
+                check_is_foreign(product, &self.0)?;
+            }
+            members.extend(self.0.iter().cloned());
+        }
+        Ok(Plan { products, members })
+    }
+}
+
+fn choice(scope: Scope, reason: &str) -> Choice {
+    Choice {
+        outcome: Outcome::AnotherProduct,
+        until_ms: 0,
+        owner: String::new(),
+        reason: reason.to_owned(),
+        scope,
+    }
+}
+
 /// Gives a standing answer about each product that raises the question `finding` on the devices of
-/// `scope`, and returns these products. It holds for the models that `scope` names, or else for all.
+/// `scope`, and returns these products. It holds for the models of `scope`, or else for all.
 ///
 /// # Errors
 ///
@@ -52,42 +111,13 @@ pub async fn add(
     reason: &str,
 ) -> Result<Vec<StandingProduct>, Error> {
     if matches!(scope, Scope::Devices(_)) {
-        return Err(Error::invalid(
-            "a standing answer is about models; name no single device",
-        ));
+        let message = "a standing answer is about models; name no single device";
+        return Err(Error::invalid(message));
     }
 
-    let choice = Choice {
-        outcome: Outcome::AnotherProduct,
-        until_ms: 0,
-        owner: String::new(),
-        reason: reason.to_owned(),
-        scope,
-    };
+    let choice = choice(scope, reason);
     check(finding, &choice, 0)?;
-    let chosen = select(finding, &choice)?;
-
-    let listed = chosen.iter().flat_map(|on| &on.products);
-    let products = BTreeMap::from_iter(listed.map(StandingProduct::of).map(|it| (it.id(), it)));
-    if chosen.iter().any(|on| on.products.is_empty()) || products.len() > STANDING_PRODUCTS_MAX {
-        return Err(Error::invalid(format!(
-            "{} has no standing answer, since its advisory names a model of yours, or not \
-             just a few products; give another answer, or answer for some of its models",
-            finding.id()
-        )));
-    }
-
-    let rows = inventory.rows.iter().filter(|row| row.is_in_service());
-    let mut models = BTreeSet::from_iter(rows.map(|row| class_of(&described_device(row))));
-    models.retain(|who| matches!(who, Who::Model { .. }));
-
-    let mut members = BTreeSet::from_iter(chosen.iter().map(|on| class_of(on)));
-    if !matches!(choice.scope, Scope::Models(_)) {
-        for product in products.values() {
-            check_is_foreign(product, &models)?;
-        }
-        members.extend(models);
-    }
+    let Plan { products, members } = OwnModels::of(inventory).plan(finding, &choice)?;
 
     // Each is tried even if one waits for a second operator, so that all can be approved at once.
     let mut waiting = None;

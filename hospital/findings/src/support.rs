@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 
+use advisories::Catalog;
 use collector_api::finding::FindingState;
 use collector_api::v1::Finding;
 use serde::{Deserialize, Serialize};
@@ -37,6 +38,14 @@ pub fn by_device(findings: &[Finding]) -> HashMap<String, SupportState> {
         }
     }
     states
+}
+
+/// Whether the dates that Ward ships have a release that this text may mean.
+#[must_use]
+pub fn is_known_system(text: &str) -> bool {
+    let catalog = Catalog::default();
+    let releases = catalog.systems().candidates(text);
+    releases.is_some_and(|releases| !releases.is_empty())
 }
 
 const RULES: [(Rule, SupportState); 3] = [

@@ -48,10 +48,15 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
         json_of(&stack, &format!("advisory add {}", folder.display()));
     };
 
+    let add_ecg = |id: &str, model: &str| {
+        enroll(&stack, id, "Other", "autumn");
+        stack.json(&["device", "edit", id, "--model", model]);
+    };
+
     let own_model = run(&stack, "finding answer F-3 not-ours --reason sold");
     assert_refused(&own_model, "INVALID_ARGUMENT", "a model of yours");
 
-    enroll(&stack, "ecg-1", "Cardiosan-40", "autumn");
+    add_ecg("ecg-1", "Cardiosan 40");
     publish("NV-3", "CVE-2024-1003");
     json_of(
         &stack,
@@ -65,7 +70,7 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
     assert_prints(answered, &["Cardiosan Dock of Norvane is not ours"]);
 
     publish("NV-4", "CVE-2024-1004");
-    enroll(&stack, "ecg-2", "Cardiosan-50", "autumn");
+    add_ecg("ecg-2", "Cardiosan 50");
     assert_eq!(["ecg-1 not_affected", "ecg-2 open"].map(count), [2, 2]);
 
     let ids = column(&stack, "finding standing list", "id");
@@ -74,7 +79,7 @@ fn a_standing_answer_covers_a_later_advisory_until_it_is_withdrawn() {
     assert_eq!(count("ecg-1 open"), 2);
     assert_prints(run(&stack, "finding standing list"), &["No standing"]);
 
-    let for_one = "finding answer F-4 not-ours --model Cardiosan-50 --reason none";
-    assert_prints(run(&stack, for_one), &["is not ours"]);
+    let answer = ["finding", "answer", "F-4", "not-ours", "--reason", "none"];
+    stack.json(&[&answer[..], &["--model", "Cardiosan 50"]].concat());
     assert_eq!(["ecg-1 open", "ecg-2 not_affected"].map(count), [2, 2]);
 }

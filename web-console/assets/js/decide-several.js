@@ -5,9 +5,9 @@ import { ACTIONS, actionOf, decisionFields, fits } from "./decisions.js";
 import { ChangeDialog } from "./dialog.js";
 import { h, update } from "./dom.js";
 import { choice } from "./fields.js";
-import { count, number, sentence } from "./format.js";
+import { count, sentence } from "./format.js";
 import { note } from "./labels.js";
-import { QUESTION } from "./ratings.js";
+import { QUESTION, modelOf } from "./ratings.js";
 import { productsOf, scopeFields, scopeOf } from "./scope.js";
 import { selectedList, severalResult } from "./several.js";
 
@@ -41,29 +41,43 @@ export async function decideSeveral(numbers, done) {
   if (!all) return;
 
   const [fields, effect] = [h("div", { class: "fields" }), h("div", { class: "fields" })];
-  const actions = OFFERED.filter((action) => all.some((it) => fits(action, it)));
+  const isSuited = id ? fits : fitsAmongOthers;
+  const actions = OFFERED.filter((action) => all.some((it) => isSuited(action, it)));
   const outcomes = outcomeField(actions, fields, (action) => {
-    decided = all.filter((it) => fits(action, it));
+    decided = all.filter((it) => isSuited(action, it));
     dialog.submit.disabled = decided.length === 0;
     const [data] = decided;
     if (id && data) effect.replaceChildren(...scopeFields({ action, data, selected: [] }));
-    else update(effect, appliesTo(action, decided, all.length));
+    else update(effect, appliesTo(action, decided, all));
   });
   dialog.submit.disabled = true;
   dialog.fields.append(...(id ? all.flatMap(reasons) : []), outcomes, fields, effect);
-  if (!id) update(effect, appliesTo("", all, all.length));
+  if (!id) update(effect, appliesTo("", all, all));
   outcomes.querySelector("input")?.focus();
+}
+
+/**
+ * An answer for many must not replace an acceptance, which has an end, unseen.
+ * @param {string} action
+ * @param {SelectedFinding} data
+ */
+function fitsAmongOthers(action, data) {
+  const replacesAcceptance = action !== "accepted" && data.finding.accepted_devices > 0;
+  return fits(action, data) && !replacesAcceptance && (action !== "not_ours" || !!data.is_foreign);
 }
 
 /**
  * Why a single finding is open.
  * @param {SelectedFinding} data
  */
-function reasons({ finding, products }) {
+function reasons({ finding, products, groups }) {
   const own = "“Not ours” is no answer here: the advisory names your model, or no single product.";
   const isQuestion = finding.rule === QUESTION;
+  const lines = groups
+    .filter((it) => it.state !== "not_affected")
+    .map((it) => h("li", {}, h("b", {}, `${modelOf(it)}: `), sentence(it.why)));
   return [
-    h("p", {}, sentence(finding.why)),
+    h("ul", { class: "products long", "aria-label": "Why", tabindex: 0 }, lines),
     ...(products.length > 0
       ? [h("p", {}, h("b", {}, `In question: ${products.join("; ")}.`))]
       : []),
@@ -112,7 +126,7 @@ function outcomeField(actions, fields, onChange) {
 /**
  * @param {string} action
  * @param {SelectedFinding[]} findings
- * @param {number} selected
+ * @param {SelectedFinding[]} selected
  */
 function appliesTo(action, findings, selected) {
   const detail = (/** @type {SelectedFinding} */ it) => {
@@ -120,7 +134,12 @@ function appliesTo(action, findings, selected) {
     const theirs = it.products.length > 0 && `In question: ${it.products.join("; ")}.`;
     return [`${own.join("; ")}. `, theirs];
   };
-  const others = selected - findings.length;
-  const text = `This does not fit ${number(others)} of the selected, which stay as they are.`;
-  return [others > 0 && note("warn", text), selectedList(findings, detail)];
+  const others = selected.filter((it) => !findings.includes(it));
+  const ids = others.map((it) => `F-${it.finding.number}`).join(", ");
+  return [
+    ids &&
+      note("warn", `These stay as they are, being accepted or unsuited to this answer: ${ids}.`),
+    action === "not_ours" && h("p", {}, "It holds for every model that we have today."),
+    selectedList(findings, detail),
+  ];
 }

@@ -24,7 +24,10 @@ export const waitingDecisions = new Map();
 /** The label of each action, and its effect. */
 /** @type {Record<string, [label: string, effect: string]>} */
 export const ACTIONS = {
-  declare: ["Answer", "It is declared of the model, or of a device that has a value of its own."],
+  declare: [
+    "Answer",
+    "Your answer is stored with the model. Where a device has its own value, it replaces that.",
+  ],
   confirm_ends: [
     "Confirm later support",
     "These devices have a later end of support than their model. Confirm it only if a contract " +

@@ -41,6 +41,7 @@ interface Occurrence extends collector.Occurrence {
 
 interface DeviceGroup extends Product {
   state: FindingState;
+  why: string;
   has_decision: boolean;
   count: number;
 }
@@ -50,6 +51,7 @@ interface SelectedFinding {
   seen: string;
   groups: DeviceGroup[];
   products: string[];
+  is_foreign?: boolean;
 }
 
 interface FindingData extends SelectedFinding {

@@ -6,6 +6,7 @@ use collector_api::finding::FindingState;
 use collector_api::v1::{Finding, Occurrence};
 use common::error::Error;
 use findings::evaluation::Rule;
+use findings::support::is_known_system;
 use inventory::edit::{self, Changes};
 use inventory::{Declared, Field, Observed, Row, Snapshot, model, with_names};
 use kms_client::Client;
@@ -27,6 +28,12 @@ pub(super) async fn answer(
     if value.trim().is_empty() || spreadsheet::cell::is_placeholder(value.trim()) {
         let message = "that is no answer; leave the question open, or accept it until a day";
         return Err(Error::invalid(message));
+    }
+    if field == Field::OperatingSystem && !is_known_system(value) {
+        return Err(Error::invalid(
+            "nothing was changed, since Ward knows no such release; write it as in \"Windows 10 IoT \
+             Enterprise LTSC 2021\", or declare another system by editing the device or its model",
+        ));
     }
 
     let declared = Box::pin(Declared::load(client)).await?;

@@ -6,6 +6,7 @@ use collector_api::finding::{FindingState, parse_number};
 use collector_api::v1::{self, Finding, FindingChange, Occurrence};
 use common::error::Error;
 use common::reason::Reason;
+use findings::standing::OwnModels;
 use inventory::phrases::make;
 use inventory::software_version::{same_version, versions};
 use inventory::{Field, Row};
@@ -51,6 +52,8 @@ struct Selected<'a> {
     seen: String,
     groups: Vec<Group<'a>>,
     products: BTreeSet<String>,
+    /// Whether all of it can get a standing answer.
+    is_foreign: bool,
 }
 
 #[derive(Serialize)]
@@ -71,6 +74,8 @@ struct Group<'a> {
     model: &'a str,
     version: &'a str,
     state: &'a str,
+    /// Of the first of them.
+    why: &'a str,
     /// One that can be withdrawn here, which a standing answer cannot.
     has_decision: bool,
     count: usize,
@@ -152,12 +157,14 @@ pub(super) async fn selection(
             ..v1::ListFindingsRequest::default()
         });
     let all = from_collector(Box::pin(all)).await?.findings;
+    let models = OwnModels::of(&current.snapshot);
     let selected = all.iter().filter(|it| numbers.contains(&it.number));
     let selected = selected.map(|finding| Selected {
         finding: Readable::new(finding),
         seen: seen::of_finding(finding),
         groups: groups(finding),
         products: products(finding),
+        is_foreign: models.permit_answer(finding),
     });
     exchange::json(&Vec::from_iter(selected))
 }
@@ -232,6 +239,7 @@ fn groups(finding: &Finding) -> Vec<Group<'_>> {
             model: &it.model,
             version: &it.version,
             state: &it.state,
+            why: &it.why,
             has_decision,
             count: 0,
         });

@@ -156,7 +156,8 @@ impl Circumstances {
             return;
         };
         let rest = without_system(&folded, false);
-        let is_alone = tokens(&rest).all(|token| is_among(token, SYSTEM_DETAILS));
+        let is_detail = |token| is_among(token, SYSTEM_DETAILS) || system::is_release(token, &rest);
+        let is_alone = tokens(&rest).all(is_detail);
         let agrees = self.edition.as_ref().is_none_or(|own| *own == edition);
         if !agrees {
             self.edition = None;

@@ -18,6 +18,13 @@ pub fn names_windows_edition(text: &str) -> bool {
     find(text).is_some()
 }
 
+/// Whether a term of `text` is a release of one edition: `22h2`, or the year of `ltsc 2021`.
+pub(super) fn is_release(term: &str, text: &str) -> bool {
+    let is_year = term.len() == 4 && term.starts_with("20");
+    let is_long_term = text.contains("ltsc") || text.contains("ltsb");
+    matches!(term.as_bytes(), [b'2', _, b'h', b'1' | b'2']) || (is_year && is_long_term)
+}
+
 /// The text without "Windows XP" and the like, unless `is_leading_product` and it begins so.
 pub(crate) fn without_system(text: &str, is_leading_product: bool) -> String {
     let Some((_, start, end)) = find(text) else {

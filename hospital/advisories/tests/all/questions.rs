@@ -105,6 +105,7 @@ fn an_order_number_is_not_asked_about_a_large_vendors_other_trades() {
 fn a_declared_operating_system_settles_a_condition() {
     let table = "
         1.0         | Windows XP SP3; Microsoft WinXP | _; Windows 7 / XP; Linux | Win7 Emb.
+        1.0         |                  | Windows 10 / 2019 | Windows 10 LTSC 2021; Win 10 Pro 22H2
         1.0 (WinXP) | _                               | Windows 7                |
     ";
     let file = advisory(VENDOR, &[("Orbis", "All Windows XP-based versions")], "");

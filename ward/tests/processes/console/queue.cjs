@@ -210,7 +210,10 @@ async function aQuestionAboutASystemHasTheFieldForItsAnswer(shared) {
   await page.keyboard.press("Enter");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("That is no answer").waitFor();
-  await page.getByRole("dialog").getByLabel("Operating system, with").fill("embedded");
+  await page.getByRole("dialog").getByLabel("Operating system, with").fill("Windwos 7");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Ward knows no such release").waitFor();
+  await page.getByRole("dialog").getByLabel("Operating system, with").fill("Windows 10");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText(/The answer is recorded, but F-\d+ stays open on 1 device/).waitFor();
   await submit(page, "Close");

@@ -109,7 +109,9 @@ fn describe(it: &Weakness) -> String {
 
 /// Of a finding that has no advisory.
 pub(super) fn plain_title(it: &Weakness) -> String {
-    let text = plain::of_rule(&it.rule).unwrap_or(&*it.title);
+    // Only the title tells one outdated system from another.
+    let of_rule = plain::of_rule(&it.rule).filter(|_| it.exploitation.is_empty());
+    let text = of_rule.unwrap_or(&*it.title);
     sentence(&excerpt(text, TEXT_CHARS_MAX))
 }
 
