@@ -59,7 +59,7 @@ export async function assign(numbers, names, done) {
   const options = [...new Set(names)].map((value) => h("option", { value }));
   const assignee = workField("assignee", "Assignee", shown, { list: "assignees", maxlength: 256 });
   const due = workField("due", "Due day", shown, { type: "date", max: "2999-12-31" });
-  const self = h("button", { type: "button", class: "quiet" }, `Assign to me (${own})`);
+  const self = h("button", { type: "button" }, `Assign to me (${own})`);
   self.addEventListener("click", () => assignee.set(own));
 
   const before = (/** @type {SelectedFinding} */ it) => work(it.finding, Date.now());

@@ -140,6 +140,7 @@ function appliesTo(action, findings, selected) {
     ids &&
       note("warn", `These stay as they are, being accepted or unsuited to this answer: ${ids}.`),
     action === "not_ours" && h("p", {}, "It holds for every model that we have today."),
+    h("p", {}, "It is for all devices of these findings, also those that a filter leaves out."),
     selectedList(findings, detail),
   ];
 }

@@ -254,6 +254,11 @@ impl<'a> Candidate<'a> {
                     && self.entry.lists_rare_version(&device.version)))
     }
 
+    fn is_taken_for_the_device(&self) -> bool {
+        let is_likely = self.fit.is_some_and(|fit| fit.is_likely);
+        !self.is_foreign && (self.level <= Level::Shortened || is_likely)
+    }
+
     /// Whether both are variants of one product: "PXC (BACnet)" and "PXC (P2)".
     fn is_variant_of(&self, other: &Self) -> bool {
         let own = &self.entry.subject;
@@ -373,7 +378,8 @@ pub(super) fn outcomes<'a>(
 }
 
 /// The products of all candidates that do not clear the device. One that fits less well than the
-/// best counts too, since a person may answer that the best is not the hospital's.
+/// best counts too, since a person may answer that the best is not the hospital's. There
+/// are none if a version in range would make the device affected: then only that is in question.
 pub(super) fn products_in_question<'a>(
     candidates: &[Candidate<'a>],
     device: &'a Device,
@@ -381,6 +387,10 @@ pub(super) fn products_in_question<'a>(
     let open = candidates
         .iter()
         .filter(|it| !it.outcome(device).is_cleared());
+    if open.clone().any(Candidate::is_taken_for_the_device) {
+        return Vec::new();
+    }
+
     let products = BTreeSet::from_iter(open.map(|candidate| ListedProduct {
         vendor: candidate.entry.subject.vendor_text.clone(),
         name: candidate.entry.subject.name.clone(),

@@ -52,8 +52,7 @@ pub(crate) fn assess(
 
     // "That product is not ours" is no answer if its maker has named the device's own model.
     let is_about_product = !found.products.is_empty() && hit.relation == Relation::Same;
-    let positions = hit.entries.iter().map(|(position, _)| *position);
-    if is_about_product && own_model::is_in(&advisory.content, positions, device) {
+    if is_about_product && own_model::is_mentioned(&advisory.content, device) {
         found.products.clear();
     }
     Some(found)

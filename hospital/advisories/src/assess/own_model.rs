@@ -4,19 +4,15 @@
 use crate::device::Device;
 use crate::entry::{Listing, Source, Subject};
 use crate::model::{Content, ListedProduct};
-use crate::name::{Level, Name, compare};
+use crate::name::{Fit, Level, compare};
 
-/// Whether an entry at one of these positions has the model, or the prose has exactly its name.
-pub(super) fn is_in(
-    content: &Content,
-    mut positions: impl Iterator<Item = usize>,
-    device: &Device,
-) -> bool {
-    let mentions = content.mentions.near(&device.model);
-    let mut mentions = mentions.filter(|mention| mention.source != Source::Denial);
-
-    positions.any(|at| covers(&content.entries[at].subject, device))
-        || mentions.any(|mention| fits(&mention.name, device, Level::Exact))
+/// Whether the prose has exactly the model's name.
+pub(super) fn is_mentioned(content: &Content, device: &Device) -> bool {
+    let mut mentions = content.mentions.near(&device.model);
+    mentions.any(|mention| {
+        let fit = compare(&mention.name, &device.model, &[]);
+        mention.source != Source::Denial && fit.is_some_and(|it| it.level == Level::Exact)
+    })
 }
 
 impl ListedProduct {
@@ -29,24 +25,17 @@ impl ListedProduct {
             vendor: self.vendor.clone(),
             ..Listing::default()
         };
-        covers(
-            &Subject::read(&listing, &[]),
-            &Device::read(vendor, model, ""),
-        )
+        let subject = Subject::read(&listing, &[]);
+        let device = Device::read(vendor, model, "");
+
+        // Under the name of a company of several trades, only the very model counts.
+        let is_other_trade = subject.vendor.may_be_other_trade_than(&device.vendor);
+        let is_near =
+            |fit: Fit| fit.level <= Level::Shortened || (fit.is_possible() && fit.is_likely);
+        let names = subject.names.iter();
+        let mut fits = names.filter_map(|name| compare(name, &device.model, &[]));
+
+        subject.vendor.is_related(&device.vendor)
+            && fits.any(|fit| fit.level == Level::Exact || (is_near(fit) && !is_other_trade))
     }
-}
-
-/// Under the name of a company of several trades, only the very model counts.
-fn covers(subject: &Subject, device: &Device) -> bool {
-    let worst = if subject.vendor.may_be_other_trade_than(&device.vendor) {
-        Level::Exact
-    } else {
-        Level::Covered
-    };
-    subject.vendor.is_related(&device.vendor)
-        && subject.names.iter().any(|name| fits(name, device, worst))
-}
-
-fn fits(name: &Name, device: &Device, worst: Level) -> bool {
-    compare(name, &device.model, &[]).is_some_and(|fit| fit.level <= worst)
 }

@@ -406,3 +406,14 @@ fn a_listed_product_has_the_models_of_its_line_but_no_sibling() {
         assert_eq!(listed.has_model("Philips", model), expected, "{listed:?}");
     }
 }
+
+#[test]
+fn a_question_names_no_product_if_a_version_would_make_the_device_affected() {
+    for (product, model) in [("QB850", "Lumera QB850"), ("Lumera", "Lumera 50")] {
+        let catalog = catalog(&[&record(before("Norvane", product, "3.0"), "A flaw.")]);
+        assert_eq!(answer(&catalog, model, "2.0").verdict, Verdict::Affected);
+
+        let found = answer(&catalog, model, "");
+        assert_eq!((found.verdict, found.products.len()), (Verdict::Ask, 0));
+    }
+}
