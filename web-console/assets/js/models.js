@@ -11,7 +11,7 @@ import { changer, pageQuery, pager, searchField } from "./lists.js";
 import { importModels } from "./model-import.js";
 
 /** @type {Field[]} */
-const SHOWN = ["kind", "criticality", "operating_system", "end_of_support", "other_names"];
+const SHOWN = ["operating_system", "end_of_support", "other_names"];
 
 /**
  * @param {URLSearchParams} parameters
