@@ -162,6 +162,18 @@ impl Site {
         ));
     }
 
+    /// Makes this entry of a patch document the only one.
+    pub fn record_patch(&mut self, entry: &serde_json::Value) {
+        let stored = Stored {
+            value: serde_json::from_value(json!({"entries": [entry]})).unwrap(),
+            revision: 1,
+            written_ms: self.now_ms(),
+            author: "erin".to_owned(),
+        };
+        let name = String::new();
+        self.patches = Patches::new(vec![Named { name, stored }]);
+    }
+
     fn push(&mut self, value: Decision) {
         let stored = Stored {
             value,

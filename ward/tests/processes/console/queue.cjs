@@ -202,6 +202,24 @@ async function aStandingAnswerCoversALaterRecordUntilItIsWithdrawn({ page }) {
   assert.deepEqual(await states("cve-2024-1003"), ["mon-1 open", "mon-2 open"]);
 }
 
+async function anAnswerForSeveralLeavesAnAcceptance({ page }) {
+  const dialog = page.getByRole("dialog");
+  const { number } = await finding("cve-2024-1003");
+  await ward(`finding accept F-${number} --until 30d --reason`, "until the service visit");
+  await go(page, "Findings");
+  await page.getByRole("combobox", { name: "Rule" }).selectOption("advisory-question");
+  await page.getByRole("button", { name: "Select all 2" }).click();
+  await page.getByRole("button", { name: "Decide…" }).click();
+  await dialog.getByRole("radio", { name: /^Not affected/ }).check();
+  await dialog.getByText(`unsuited to this answer: F-${number}.`).waitFor();
+  await dialog.getByLabel("Reason").fill("says the vendor");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await submit(page, "Close");
+
+  assert.deepEqual(await states("cve-2024-1002"), ["mon-1 not_affected", "mon-2 not_affected"]);
+  assert.deepEqual(await states("cve-2024-1003"), ["mon-1 accepted", "mon-2 accepted"]);
+}
+
 async function aQuestionAboutASystemHasTheFieldForItsAnswer(shared) {
   const { page } = shared;
   await openFinding(shared, "windows 10");
@@ -286,6 +304,7 @@ support.run(
   anAssignmentThatWasNotSeenIsNotOverwritten,
   aQuestionIsAnsweredForOneOfItsModels,
   aStandingAnswerCoversALaterRecordUntilItIsWithdrawn,
+  anAnswerForSeveralLeavesAnAcceptance,
   aQuestionAboutASystemHasTheFieldForItsAnswer,
   anImportOfModelsShowsWhatItReplaces,
   severalDevicesAreEditedButLifeSupportIsNotLowered,

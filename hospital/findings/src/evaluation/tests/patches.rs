@@ -1,12 +1,10 @@
 //! The work order of an installation, which is seen before or after its version.
 
 use collector_api::finding::FindingState;
-use inventory::{Field, Stored};
+use inventory::Field;
 use serde_json::json;
 
 use crate::evaluation::testing::Site;
-use crate::patch::Patches;
-use inventory::documents::Named;
 
 fn site() -> Site {
     let mut site = Site::default();
@@ -20,14 +18,7 @@ fn record_work_order(site: &mut Site) {
     let patch = site.register.entries[&1].occurrences["pump"].patch.as_ref();
     let entry = json!({"advisory": "SA-1", "device": "pump", "version": "2.1",
                        "state": patch.unwrap().state, "work_order": "WO-1"});
-    let stored = Stored {
-        value: serde_json::from_value(json!({"entries": [entry]})).unwrap(),
-        revision: 1,
-        written_ms: site.now_ms(),
-        author: "erin".to_owned(),
-    };
-    let name = String::new();
-    site.patches = Patches::new(vec![Named { name, stored }]);
+    site.record_patch(&entry);
 }
 
 #[test]

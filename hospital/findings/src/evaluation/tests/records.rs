@@ -1,13 +1,10 @@
 //! Questions about CVE records, standing answers, and the work that follows a CVE.
 
 use collector_api::finding::FindingState;
-use inventory::Stored;
-use inventory::documents::Named;
 use serde_json::{Value, json};
 
 use crate::decision::Outcome;
 use crate::evaluation::testing::{Site, devices, model};
-use crate::patch::Patches;
 
 const NOTHING: [&str; 0] = [];
 
@@ -146,14 +143,7 @@ fn a_planned_patch_follows_to_an_advisory() {
     let mut site = affected();
     let entry = json!({"advisory": "CVE-2024-1001", "device": "pump", "version": "2.1",
                        "state": "planned", "due": "2031-01-31", "work_order": "WO-1"});
-    let stored = Stored {
-        value: serde_json::from_value(json!({"entries": [entry]})).unwrap(),
-        revision: 1,
-        written_ms: site.now_ms(),
-        author: "erin".to_owned(),
-    };
-    let name = String::new();
-    site.patches = Patches::new(vec![Named { name, stored }]);
+    site.record_patch(&entry);
     site.evaluate();
 
     site.advise(
