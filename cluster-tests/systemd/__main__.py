@@ -8,12 +8,14 @@ from pathlib import Path
 from random import Random
 
 from faults import run_faults, run_upgrade
+from fire import Fire
 from hospital import Bed, Hospital
-from hosts import debian_image
+from hosts import CODENAMES, debian_image
 from installation import Installation
 from managed import Site
 from measurements import run_idle, run_throughput
 from package import REPOSITORY, build_package
+from pilot import Pilot
 from processes import Failure, confine, is_confined, run
 from takeover import Takeover
 from trial import run_trial
@@ -27,13 +29,14 @@ TOOLS = {
     "tc": "iproute2",
     "strip": "binutils",
 }
-PLAYBOOK_MODES = ("install", "takeover", "hosts")
+PLAYBOOK_MODES = ("install", "pilot", "fire", "takeover", "hosts")
 PLAYBOOK_TOOLS = {
     "ansible-playbook": "ansible-core",
     "ssh": "openssh-client",
     "gpg": "gnupg",
     "openssl": "openssl",
     "dump2dcm": "dcmtk",
+    "chromium": "chromium",
 }
 
 
@@ -48,8 +51,8 @@ def main() -> int:
         raise Failure(f"programs are missing: apt-get install {' '.join(missing)}")
 
     cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "systemd"
-    image = debian_image(cache)
-    if arguments.mode in ("install", "takeover") and not is_confined():
+    image = debian_image(cache, arguments.debian)
+    if has_playbook and arguments.mode != "hosts" and not is_confined():
         # It may download the sources of libraries, and a confined run has no network.
         run(REPOSITORY / "deploy/package/pack", "--check", timeout_seconds=1800)
     confine()
@@ -70,6 +73,10 @@ def main() -> int:
 def run_playbook_mode(arguments: argparse.Namespace, site: Site) -> None:
     if arguments.mode == "install":
         Installation(site, arguments.program).run()
+    elif arguments.mode == "pilot":
+        Pilot(site, arguments.program).run()
+    elif arguments.mode == "fire":
+        Fire(site, arguments.program).run()
     elif arguments.mode == "takeover":
         former = build_package(arguments.former_program, arguments.former_commit)
         Takeover(site, arguments.program, former).run()
@@ -94,16 +101,19 @@ def run_mode(arguments: argparse.Namespace, hospital: Hospital) -> bool:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="cluster-tests/systemd", description=__doc__)
+    parser.add_argument("--debian", type=int, choices=CODENAMES, default=13, help="[default: 13]")
     modes = parser.add_subparsers(dest="mode", required=True)
     faults = modes.add_parser("faults", help="flushes, restarts, kills and boots under traffic")
     upgrade = modes.add_parser("upgrade", help="a box of a release gets the package")
     idle = modes.add_parser("idle", help="CPU, writes and processes of an idle box")
     throughput = modes.add_parser("throughput", help="two boxes in alternation")
     install = modes.add_parser("install", help="the playbook sets up empty hosts")
+    pilot = modes.add_parser("pilot", help="two hosts: console, mails, growth and removal")
+    fire = modes.add_parser("fire", help="a hardened site is restored on empty hosts")
     takeover = modes.add_parser("takeover", help="it upgrades a release that was set up by hand")
     modes.add_parser("hosts", help="boots empty hosts for your own trial, and waits")
 
-    for mode in (faults, upgrade, idle, throughput, install, takeover):
+    for mode in (faults, upgrade, idle, throughput, install, pilot, fire, takeover):
         mode.add_argument("program", type=program, help="a build of ward")
     for mode in (faults, upgrade, idle, throughput):
         mode.add_argument("--commit", help="of its units [default: the working tree]")

@@ -1,4 +1,4 @@
-"""Hosts with Debian 12 under systemd-nspawn, each with its own disk and network stack."""
+"""Hosts with Debian under systemd-nspawn, each with its own disk and network stack."""
 
 import fcntl
 import hashlib
@@ -11,29 +11,38 @@ from pathlib import Path
 from network import Namespace, Router, router_of
 from processes import CGROUPS, Failure, in_cgroup, remove_cgroup, run, start, wait_until
 
+CODENAMES = {12: "bookworm", 13: "trixie"}
 # All but the first line are for the playbook. These hosts reach no mirror of Debian.
 PACKAGES = (
     "systemd-sysv,dbus,nftables,iproute2,passwd,"
-    "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,"
-    "prometheus,prometheus-node-exporter"
+    "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,sshfs,"
+    "prometheus,prometheus-alertmanager,prometheus-node-exporter"
+)
+UNUSED_UNITS = (
+    "ssh",
+    "keepalived",
+    "prometheus",
+    "prometheus-alertmanager",
+    "prometheus-node-exporter",
 )
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
 
 
-def debian_image(cache: Path) -> Path:
+def debian_image(cache: Path, version: int) -> Path:
     """Returns the root folder that all hosts share. The first call installs it."""
     digest = hashlib.sha256(PACKAGES.encode()).hexdigest()
-    image = cache / f"bookworm-{digest[:8]}"
+    image = cache / f"{CODENAMES[version]}-{digest[:8]}"
     if image.exists():
         return image
 
-    query = ["--format", "$(REPO_URI)", "Origin: Debian", "Codename: bookworm"]
+    # A mirror has every version, whichever this machine runs.
+    query = ["--format", "$(REPO_URI)", "Origin: Debian", "Label: Debian"]
     mirrors = run("apt-get", "indextargets", *query).split()
     if not mirrors:
-        raise Failure("apt knows no source of Debian 12: add one, and run `apt-get update`")
+        raise Failure("apt knows no source of Debian: add one, and run `apt-get update`")
 
-    print(f"installing Debian 12 into {image}")
+    print(f"installing Debian {version} into {image}")
     partial = image.with_suffix(".partial")
     run("rm", "-rf", "--one-file-system", partial)
     cache.mkdir(parents=True, exist_ok=True)
@@ -41,7 +50,7 @@ def debian_image(cache: Path) -> Path:
     # This machine's settings for downloads, such as a proxy.
     settings = run("apt-config", "dump", "--no-empty", "Acquire").splitlines()
     options = ["--variant=apt", f"--include={PACKAGES}", *(f"--aptopt={it}" for it in settings)]
-    command = ["unshare", "--mount", "mmdebstrap", *options, "bookworm"]
+    command = ["unshare", "--mount", "mmdebstrap", *options, CODENAMES[version]]
     run(*command, partial, mirrors[0], timeout_seconds=1800)
     return partial.rename(image)
 
@@ -86,6 +95,12 @@ class Disk:
         wait_until("the disk is detached", lambda: not run("losetup", "--associated", self._file))
         self._mount()
 
+    def erase(self) -> None:
+        run("umount", self.root)
+        run("rm", "-rf", "--one-file-system", self._mounted / "upper", self._mounted / "work")
+        run("umount", self._mounted)
+        self._mount()
+
     def _mount(self) -> None:
         run("mount", "-o", "loop", self._file, self._mounted)
         upper = self._mounted / "upper"
@@ -102,6 +117,7 @@ class Host:
 
     def __init__(self, name: str, image: Path, router: Router, address: str) -> None:
         self.name = name
+        self.address = address
         self.disk = Disk(Path(name).absolute(), image)
         self.namespace = Namespace(name)
         self._cgroup = CGROUPS / name
@@ -109,14 +125,22 @@ class Host:
         self._nspawn_options: list[str] = []
 
         router.plug(self.namespace, address, name)
-        self.path("/etc/hostname").write_text(f"{name}\n")
+        self._configure()
+
+    def reinstall(self) -> None:
+        """Makes a host that is off as it was before its first boot."""
+        self.disk.erase()
+        self._configure()
+
+    def _configure(self) -> None:
+        self.path("/etc/hostname").write_text(f"{self.name}\n")
         self.path("/etc/machine-id").write_text(f"{os.urandom(16).hex()}\n")
         self.path("/etc/systemd/network/50-eth0.network").write_text(
-            f"[Match]\nName=eth0\n[Network]\nAddress={address}/24\nGateway={router_of(address)}\n"
+            f"[Match]\nName=eth0\n[Network]\nAddress={self.address}/24\n"
+            f"Gateway={router_of(self.address)}\n"
         )
         run("systemctl", "--root", self.disk.root, "enable", "systemd-networkd", "nftables")
-        unused = ("ssh", "keepalived", "prometheus", "prometheus-node-exporter")
-        run("systemctl", "--root", self.disk.root, "disable", *unused)
+        run("systemctl", "--root", self.disk.root, "disable", *UNUSED_UNITS)
 
     def path(self, path: str) -> Path:
         """Where this machine finds a file of the host."""

@@ -2,12 +2,13 @@
 
 import base64
 import json
+import re
 from pathlib import Path
 from typing import Any
 
 from deliveries import Monitor, Servers
 from hospital import DEVICES, LAB_PORT, SERVER
-from managed import AS_WARD, NODES, Site, changes, enrolment
+from managed import AS_WARD, NEW_CLUSTER, NODES, Site, changes, enrolment
 from package import build_release
 from processes import require, wait_until
 from provider import CLIENT_SECRET, start_provider
@@ -16,7 +17,6 @@ from traffic import NAME, Capture
 EDGES = {"icu-a": "10.20.0.5", "icu-b": "10.20.0.6"}
 FLOATING = "10.20.0.4"
 ARCHIVE = "/srv/archive"
-NEW_CLUSTER = "--extra-vars=ward_new_cluster=true"
 AS_ALICE = "--extra-vars=" + json.dumps(
     {
         "ward_operator_host": "kms-2",
@@ -36,6 +36,8 @@ class Installation:
         Servers(site.server)
 
         site.boot(NODES | EDGES)
+        # As the mount point of a new disk.
+        site.hosts["kms-2"].shell(f"mkdir -p {ARCHIVE}/lost+found")
         site.assign("nodes", *NODES)
         site.assign("console", "kms-1", **start_provider(site.server, NODES["kms-1"]))
         site.assign("cores", "kms-2", ward_id="core-1", ward_archive_dir=ARCHIVE)
@@ -158,13 +160,13 @@ class Installation:
 
     def _add_box_after_harden(self) -> None:
         site = self._site
-        self._ward("alice", "harden --yes")
+        self._ward("alice", "harden --require-fingerprints --yes")
         site.boot({"box-1": "10.20.0.21"})
         self._ventilator = site.hosts["box-1"].plug_device("vent-1", "10.20.0.101")
         site.assign("boxes", "box-1", ward_group="bed-1", ward_device_port="eth1")
 
         options = (AS_ALICE, "--limit=kms-2,box-1")
-        output = self._play("unapproved", *options, must_fail=True)
+        output = self._play("unapproved", *options, "-e", "ward_approval_minutes=0", must_fail=True)
         require("APPROVAL_REQUIRED" in output, "after `harden` an invitation waits")
 
         (request,) = json.loads(self._ward("bob", "approval list"))
@@ -221,7 +223,7 @@ class Installation:
         trusted = key.read_text()
         key.write_text(next(key.parent.glob("apt/trusted.gpg.d/*.asc")).read_text())
         output = self._play("other-first-key", "--limit=kms-2", must_fail=True)
-        require("NO_PUBKEY" in output, "a host accepts only its first key")
+        require(re.search("NO_PUBKEY|Missing key", output), "a host accepts only its first key")
         key.write_text(trusted)
 
     def _refuse_fatal_restart(self) -> None:

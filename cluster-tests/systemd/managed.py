@@ -20,6 +20,7 @@ NODES = {"kms-1": "10.20.0.11", "kms-2": "10.20.0.12", "kms-3": "10.20.0.13"}
 # Every host has the same folder here. It stands for a file server.
 SHARE = {"source": "/srv/nas", "type": "none", "options": "bind"}
 AS_WARD = "runuser -u ward -- ward --output json"
+NEW_CLUSTER = "--extra-vars=ward_new_cluster=true"
 # The exit status of systemd-nspawn after `reboot`.
 REBOOTED = 133
 
@@ -29,10 +30,12 @@ class ManagedHost(Host):
 
     def __init__(self, name: str, image: Path, router: Router, address: str) -> None:
         super().__init__(name, image, router, address)
-        self.address = address
-        self._nspawn_options = [f"--bind={Path('share').absolute()}:{SHARE['source']}"]
+        share = f"--bind={Path('share').absolute()}:{SHARE['source']}"
+        self._nspawn_options = [share, "--bind=/dev/fuse"]
 
-        self.path("/etc/hosts").write_text(f"127.0.0.1 localhost {name}\n")
+    def _configure(self) -> None:
+        super()._configure()
+        self.path("/etc/hosts").write_text(f"127.0.0.1 localhost {self.name}\n")
         self.path("/etc/sudoers.d/admin").write_text("admin ALL=(ALL) NOPASSWD: ALL\n")
         run("chroot", self.disk.root, "useradd", "--create-home", "--shell=/bin/bash", "admin")
         run("install", "-Dm644", "ssh-key.pub", self.path("/home/admin/.ssh/authorized_keys"))
@@ -102,6 +105,13 @@ class Site:
             entry = {"ansible_host": self.hosts[name].address, **variables}
             self.groups.setdefault(group, {})[name] = entry
 
+    def switch_off(self, name: str) -> None:
+        self.hosts[name].cut_power()
+        # Ansible would first try its former connection.
+        for path in Path("ansible").glob("*"):
+            if path.is_socket():
+                path.unlink()
+
     def ward(self, arguments: str) -> Any:
         """Runs a command as the first operator."""
         command = f"{AS_WARD} --data-dir /var/lib/ward/node {arguments}"
@@ -109,7 +119,7 @@ class Site:
 
     def status(self, options: str = "") -> Any:
         command = f"{AS_WARD} --data-dir /var/lib/ward/node/tls cluster status {options}"
-        return json.loads(self.hosts["kms-2"].shell(command))
+        return json.loads(self.hosts.get("kms-2", self.hosts["kms-1"]).shell(command))
 
     def wait_until_well(self) -> None:
         wait_until("`cluster status --check` passes", lambda: self.status("--check"), 3)
@@ -123,34 +133,51 @@ class Site:
         files = {file for programs in self.programs().values() for file in programs.values()}
         return versions == {version_of(release)} and files == {"/usr/bin/ward"}
 
-    def start_playbook(self, name: str, release: Path, *arguments: str) -> subprocess.Popen[bytes]:
+    def start_playbook(
+        self, name: str, release: Path, *arguments: str, terminal: int | None = None
+    ) -> subprocess.Popen[bytes]:
         self.variables["ward_signing_key"] = signing_key()
         inventory = Path("hospital.json").absolute()
         children = {group: {"hosts": hosts} for group, hosts in self.groups.items()}
         inventory.write_text(json.dumps({"all": {"vars": self.variables, "children": children}}))
 
+        session = ["setsid"] if terminal is None else ["setsid", "--ctty"]
         with Path(f"playbook-{name}.log").open("wb") as log:
             return subprocess.Popen(
-                [*self.control.prefix, "ansible-playbook", "-i", inventory, *arguments],
+                [*session, *self.control.prefix, "ansible-playbook", "-i", inventory, *arguments],
                 cwd=release / "ansible",
                 # No secret may reach a journal, even where ansible.cfg is not read.
                 env={**os.environ, **control_variables(), "ANSIBLE_NO_TARGET_SYSLOG": "false"},
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.DEVNULL if terminal is None else terminal,
                 stdout=log,
                 stderr=log,
-                start_new_session=True,
             )
 
     def play(self, name: str, release: Path, *arguments: str, must_fail: bool = False) -> str:
         """Runs a playbook, and returns its output in one line."""
-        began = time.monotonic()
-        status = self.start_playbook(name, release, *arguments).wait(timeout=3600)
-        output = Path(f"playbook-{name}.log").read_text()
+        return finish(name, self.start_playbook(name, release, *arguments), must_fail)
 
-        print(f"playbook, {name}: {time.monotonic() - began:.0f} s, {changes(output)} changes")
-        if (status != 0) != must_fail:
-            raise Failure(f"the playbook has ended with {status}:\n{output[-5000:]}")
-        return " ".join(output.split())
+
+def finish(name: str, playbook: subprocess.Popen[bytes], must_fail: bool = False) -> str:
+    """Waits for the end of a playbook, and returns its output in one line."""
+    began = time.monotonic()
+    status = playbook.wait(timeout=3600)
+    output = Path(f"playbook-{name}.log").read_text()
+
+    print(f"playbook, {name}: {time.monotonic() - began:.0f} s, {changes(output)} changes")
+    if (status != 0) != must_fail:
+        raise Failure(f"the playbook has ended with {status}:\n{output[-5000:]}")
+    return " ".join(output.split())
+
+
+def await_output(name: str, playbook: subprocess.Popen[bytes], text: str) -> str:
+    """Waits until a running playbook has printed `text`, and returns all that it has printed."""
+    log = Path(f"playbook-{name}.log")
+    while text not in (output := log.read_text()):
+        if playbook.poll() is not None:
+            raise Failure(f"the playbook has ended before `{text}`:\n{log.read_text()[-5000:]}")
+        time.sleep(0.5)
+    return output
 
 
 def control_variables() -> dict[str, str]:

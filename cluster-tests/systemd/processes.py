@@ -43,9 +43,14 @@ def start(log: Path, *command: str | Path) -> subprocess.Popen[bytes]:
         return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
 
 
-def wait_until(what: str, condition: Callable[[], object], interval_seconds: float = 0.2) -> None:
+def wait_until(
+    what: str,
+    condition: Callable[[], object],
+    interval_seconds: float = 0.2,
+    timeout_seconds: int = 150,
+) -> None:
     """Waits until `condition` returns a true value. A command in it may fail until then."""
-    deadline = time.monotonic() + 150
+    deadline = time.monotonic() + timeout_seconds
     cause = ""
 
     while time.monotonic() < deadline:

@@ -16,6 +16,12 @@ all:
     #   {source: "nas.hospital.example:/ward", type: nfs, options: _netdev}
     ward_backup_share:
 
+    # A second copy of the archive, on that share. Remove this if the cores have an S3 store.
+    ward_archive_copy: true
+
+    # Who hears of faults. Add `tls: false` for a mail server without STARTTLS.
+    ward_mail: {to: it@hospital.example, from: ward@hospital.example, server: "mail.hospital.example:25"}
+
     # Routes may lead only to these servers, and use only these ports.
     ward_server_networks: [10.30.0.0/24]
     ward_ports: [104, 2575-2999, 6661, 11112]
@@ -33,7 +39,10 @@ all:
     collector:
       hosts:
         kms-3:
-    # Gets Prometheus, with Ward's targets and alert rules.
+    console:
+      hosts:
+        kms-2:
+    # Gets Prometheus, with Ward's targets and alert rules, and sends the mails.
     monitoring:
       hosts:
         kms-3:

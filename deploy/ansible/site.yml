@@ -2,22 +2,8 @@
 # Installs, changes and upgrades Ward: see docs/start/install.md. Every run starts from what it
 # finds on the hosts, so an interrupted one is simply repeated.
 
-- name: Check the inventory
-  hosts: all
-  any_errors_fatal: true
-  gather_facts: false
-  tasks:
-    - name: Import inventory.yml
-      ansible.builtin.import_role: {name: ward, tasks_from: inventory}
-
-# A box that is switched off does not stop the run.
-- name: Survey the hosts
-  hosts: nodes:collector:cores:edges:boxes:console
-  become: true
-  gather_facts: false
-  tasks:
-    - name: Import survey.yml
-      ansible.builtin.import_role: {name: ward, tasks_from: survey}
+- name: Import survey.yml
+  ansible.builtin.import_playbook: survey.yml
 
 - name: Plan and prepare
   hosts: nodes:collector:cores:edges:boxes:console
@@ -39,7 +25,19 @@
       ansible.builtin.import_role: {name: ward, tasks_from: service}
       vars: {ward_service: node}
 
-# Before the gateways, since an older collector discards events that it does not know.
+# Devices wait for these, and not for the collector.
+- name: New core gateways, if the collector is new too
+  hosts: ward_early_cores
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: gateway}
+
+# Before the other gateways, since an older collector discards events that it does not know.
 - name: Collector
   hosts: collector
   any_errors_fatal: true
@@ -51,7 +49,7 @@
       vars: {ward_service: collector}
 
 - name: Core gateways
-  hosts: ward_first_cores:cores
+  hosts: ward_first_cores:cores:!ward_early_cores
   serial: 1
   any_errors_fatal: true
   become: true
@@ -102,6 +100,15 @@
   tasks:
     - name: Import prometheus.yml
       ansible.builtin.import_role: {name: ward, tasks_from: prometheus}
+
+- name: The watcher of the alerts
+  hosts: nodes:collector:cores:edges:console
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import watcher.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: watcher}
 
 - name: Result
   hosts: nodes

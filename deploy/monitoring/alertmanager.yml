@@ -36,7 +36,8 @@ receivers:
         to: team@example.org
         headers:
           Subject: >-
-            Ward{{ with .CommonLabels.site }} {{ . }}{{ end }}:
+            Ward{{ with .CommonLabels.site }} {{ . }}{{ end }}
+            {{- with .CommonLabels.host }} on {{ . }}{{ end }}:
             {{ (index .Alerts 0).Annotations.summary }}
             {{- if gt (len .Alerts) 1 }} ({{ len .Alerts }} alerts){{ end }}
         # Plain text, which every phone shows.
@@ -47,6 +48,7 @@ receivers:
           {{ with .Annotations.description }}{{ . }}
           {{ end -}}
           Since {{ .StartsAt.UTC.Format "2006-01-02 15:04" }} UTC, from {{ .Labels.instance }}
+          {{- with .Labels.host }} on {{ . }}{{ end }}
 
           {{ end -}}
   - name: escalation

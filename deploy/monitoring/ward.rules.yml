@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Prometheus cannot scrape this process."
+          summary: "A process of Ward or its host is off, or Prometheus cannot reach it."
       - alert: WardProgramReplaced
         # During an upgrade this is normal.
         expr: ward_program_replaced == 1

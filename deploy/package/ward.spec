@@ -13,9 +13,11 @@ Version: %{ward_version}
 Release: %{ward_revision}
 Summary: %{ward_summary}
 License: Apache-2.0 OR MIT
+Vendor: %{ward_vendor}
+URL: %{ward_url}
 # Otherwise the examples of the manual would require their interpreters.
 AutoReqProv: no
-Requires: glibc >= %{ward_glibc}
+Requires: %{ward_libraries}
 Requires(post): shadow-utils, coreutils, grep, sed
 Suggests: nftables, iproute, iproute-tc, keepalived, curl
 

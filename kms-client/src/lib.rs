@@ -115,6 +115,7 @@
 pub mod archive;
 pub mod ciphertext;
 pub mod client;
+pub mod console_link;
 pub mod data_keys;
 pub mod join;
 pub mod limits;

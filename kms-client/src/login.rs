@@ -62,9 +62,15 @@ impl LoginKey {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(key_failed)?;
         Ok(Self(Zeroizing::new(key)))
     }
+
+    /// PKCS#10 in DER.
+    pub(crate) fn signing_request(&self) -> Result<Bytes, Error> {
+        let request = CertificateParams::default().serialize_request(&*self.0);
+        Ok(Bytes::copy_from_slice(request.map_err(key_failed)?.der()))
+    }
 }
 
-/// A session, as returned by [`log_in`].
+/// A session, as returned by [`log_in`] or [`Client::use_console_link`].
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Login {
@@ -84,6 +90,29 @@ pub struct Login {
 }
 
 impl Login {
+    pub(crate) fn of_response(key: &LoginKey, response: v1::LoginResponse) -> Result<Self, Error> {
+        let der = |bytes: Bytes| CertificateDer::from(Vec::from(bytes));
+        let identity = Identity::new(
+            PrivatePkcs8KeyDer::from(key.0.serialize_der()).into(),
+            der(response.certificate_der),
+            response.ca_der.into_iter().map(der).collect(),
+        )?;
+        let endpoint = |member: v1::Endpoint| Endpoint {
+            node_id: NodeId(member.node_id),
+            api: member.api_address,
+            join: Some(member.join_address).filter(|address| !address.is_empty()),
+        };
+        Ok(Self {
+            operator: identity.id().id().to_owned(),
+            roles: roles_from_wire(&response.operator_roles)?,
+            listed: response.listed,
+            ends_ms: identity.facts().not_after_ms,
+            endpoints: response.endpoints.into_iter().map(endpoint).collect(),
+            index: response.index,
+            identity,
+        })
+    }
+
     /// Opens a client that acts under this session, without a folder.
     ///
     /// # Errors
@@ -147,33 +176,12 @@ pub async fn log_in(
     key: &LoginKey,
     kind: LoginKind,
 ) -> Result<Login, Error> {
-    let csr = CertificateParams::default().serialize_request(&*key.0);
     let request = v1::LoginRequest {
         id_token: id_token.to_owned(),
-        csr_der: Bytes::copy_from_slice(csr.map_err(key_failed)?.der()),
+        csr_der: key.signing_request()?,
         kind: kind.as_str().to_owned(),
     };
-    let response = send(node, request).await?;
-    let der = |bytes: Bytes| CertificateDer::from(Vec::from(bytes));
-    let identity = Identity::new(
-        PrivatePkcs8KeyDer::from(key.0.serialize_der()).into(),
-        der(response.certificate_der),
-        response.ca_der.into_iter().map(der).collect(),
-    )?;
-    let endpoint = |member: v1::Endpoint| Endpoint {
-        node_id: NodeId(member.node_id),
-        api: member.api_address,
-        join: Some(member.join_address).filter(|address| !address.is_empty()),
-    };
-    Ok(Login {
-        operator: identity.id().id().to_owned(),
-        roles: roles_from_wire(&response.operator_roles)?,
-        listed: response.listed,
-        ends_ms: identity.facts().not_after_ms,
-        endpoints: response.endpoints.into_iter().map(endpoint).collect(),
-        index: response.index,
-        identity,
-    })
+    Login::of_response(key, send(node, request).await?)
 }
 
 async fn send<R: Rpc>(node: LoginNode<'_>, request: R) -> Result<R::Response, Error> {

@@ -1149,6 +1149,36 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::CreateConsoleLinkRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/CreateConsoleLink";
+type Response = crate::admin::v1::CreateConsoleLinkResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UseConsoleLinkRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/UseConsoleLink";
+type Response = crate::admin::v1::UseConsoleLinkResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RevokeConsoleLinksRequest {
+const PATH: &'static str = "/ward.admin.v1.LoginAdminService/RevokeConsoleLinks";
+type Response = crate::admin::v1::RevokeConsoleLinksResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::DescribeAuthorityRotationRequest {
 const PATH: &'static str = "/ward.admin.v1.AuthorityAdminService/DescribeAuthorityRotation";
 type Response = crate::admin::v1::DescribeAuthorityRotationResponse;

@@ -13966,6 +13966,90 @@ pub struct LogoutResponse {
     #[prost(message, optional, tag = "1")]
     pub applied: ::core::option::Option<super::super::v1::Applied>,
 }
+/// Announces a link.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateConsoleLinkRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// The SHA-256 of the link's secret, a text with at least 128 random bits.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub secret_sha256: ::prost::bytes::Bytes,
+    /// How long its session lasts: from a second to 12 hours.
+    #[prost(uint64, tag = "3")]
+    pub lifetime_ms: u64,
+}
+/// The link is stored.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateConsoleLinkResponse {
+    /// The last moment at which it can be used.
+    #[prost(uint64, tag = "1")]
+    pub expires_ms: u64,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Exchanges a link for a session.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UseConsoleLinkRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// Secret.
+    #[prost(string, tag = "2")]
+    pub secret: ::prost::alloc::string::String,
+    /// A PKCS#10 request in DER, for a new key.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub csr_der: ::prost::bytes::Bytes,
+}
+/// The identity of the session.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UseConsoleLinkResponse {
+    /// The certificate, DER. It names the operator, and ends with the session.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub certificate_der: ::prost::bytes::Bytes,
+    /// The authority's certificates, DER.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub ca_der: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The members, for the first contact.
+    #[prost(message, repeated, tag = "3")]
+    pub endpoints: ::prost::alloc::vec::Vec<super::super::v1::Endpoint>,
+    /// The operator's present roles.
+    #[prost(string, repeated, tag = "4")]
+    pub operator_roles: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The log position from which the cluster accepts the certificate.
+    #[prost(message, optional, tag = "5")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Names whose links end.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RevokeConsoleLinksRequest {
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "1")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// The operator's id; empty for the caller.
+    #[prost(string, tag = "2")]
+    pub operator: ::prost::alloc::string::String,
+}
+/// The links and their sessions have ended.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RevokeConsoleLinksResponse {
+    /// The sessions that were open.
+    #[prost(uint32, tag = "1")]
+    pub sessions: u32,
+    /// The links that could still have been used.
+    #[prost(uint32, tag = "2")]
+    pub links: u32,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
 /// Generated client implementations.
 pub mod login_admin_service_client {
     #![allow(
@@ -14200,6 +14284,95 @@ pub mod login_admin_service_client {
                 .insert(GrpcMethod::new("ward.admin.v1.LoginAdminService", "Logout"));
             self.inner.unary(req, path, codec).await
         }
+        /// Stores a link with which a console gets one session as the caller, within ten minutes. The
+        /// caller is an operator with a key from an invitation.
+        pub async fn create_console_link(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CreateConsoleLinkRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateConsoleLinkResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/CreateConsoleLink",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.LoginAdminService",
+                        "CreateConsoleLink",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Issues the certificate of a link's session, which is never renewed. The caller needs
+        /// `ReadObservations`. Fails with TOKEN_INVALID if the link has ended, or another key has used it.
+        pub async fn use_console_link(
+            &mut self,
+            request: impl tonic::IntoRequest<super::UseConsoleLinkRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UseConsoleLinkResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/UseConsoleLink",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.LoginAdminService", "UseConsoleLink"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Ends an operator's links and their sessions. For another operator it needs `RevokeIdentity`.
+        pub async fn revoke_console_links(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RevokeConsoleLinksRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RevokeConsoleLinksResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.LoginAdminService/RevokeConsoleLinks",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.LoginAdminService",
+                        "RevokeConsoleLinks",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -14255,6 +14428,32 @@ pub mod login_admin_service_server {
             &self,
             request: tonic::Request<super::LogoutRequest>,
         ) -> std::result::Result<tonic::Response<super::LogoutResponse>, tonic::Status>;
+        /// Stores a link with which a console gets one session as the caller, within ten minutes. The
+        /// caller is an operator with a key from an invitation.
+        async fn create_console_link(
+            &self,
+            request: tonic::Request<super::CreateConsoleLinkRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateConsoleLinkResponse>,
+            tonic::Status,
+        >;
+        /// Issues the certificate of a link's session, which is never renewed. The caller needs
+        /// `ReadObservations`. Fails with TOKEN_INVALID if the link has ended, or another key has used it.
+        async fn use_console_link(
+            &self,
+            request: tonic::Request<super::UseConsoleLinkRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UseConsoleLinkResponse>,
+            tonic::Status,
+        >;
+        /// Ends an operator's links and their sessions. For another operator it needs `RevokeIdentity`.
+        async fn revoke_console_links(
+            &self,
+            request: tonic::Request<super::RevokeConsoleLinksRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RevokeConsoleLinksResponse>,
+            tonic::Status,
+        >;
     }
     /// Stores the OpenID Connect provider, and lists and ends the sessions of people.
     #[derive(Debug)]
@@ -14555,6 +14754,150 @@ pub mod login_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = LogoutSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/CreateConsoleLink" => {
+                    #[allow(non_camel_case_types)]
+                    struct CreateConsoleLinkSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::CreateConsoleLinkRequest>
+                    for CreateConsoleLinkSvc<T> {
+                        type Response = super::CreateConsoleLinkResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CreateConsoleLinkRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::create_console_link(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CreateConsoleLinkSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/UseConsoleLink" => {
+                    #[allow(non_camel_case_types)]
+                    struct UseConsoleLinkSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::UseConsoleLinkRequest>
+                    for UseConsoleLinkSvc<T> {
+                        type Response = super::UseConsoleLinkResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::UseConsoleLinkRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::use_console_link(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = UseConsoleLinkSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.LoginAdminService/RevokeConsoleLinks" => {
+                    #[allow(non_camel_case_types)]
+                    struct RevokeConsoleLinksSvc<T: LoginAdminService>(pub Arc<T>);
+                    impl<
+                        T: LoginAdminService,
+                    > tonic::server::UnaryService<super::RevokeConsoleLinksRequest>
+                    for RevokeConsoleLinksSvc<T> {
+                        type Response = super::RevokeConsoleLinksResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RevokeConsoleLinksRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LoginAdminService>::revoke_console_links(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RevokeConsoleLinksSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::error::Error;
 use kms_client::Client;
 use kms_client::model::OperatorRole;
 
@@ -23,4 +24,20 @@ pub(crate) struct Login {
     pub(crate) roles: Vec<OperatorRole>,
     /// What is left of the certificate's lifetime at the login.
     pub(crate) lifetime: Duration,
+}
+
+impl Login {
+    /// Takes a certificate that the cluster has just issued.
+    pub(crate) async fn open(issued: kms_client::login::Login) -> Result<Self, Error> {
+        let client = issued.client()?;
+        let privileges = Arc::new(Privileges::personal(client.clone()));
+        privileges.check().await?;
+
+        let left_ms = issued.ends_ms.saturating_sub(sys::clock::wall_ms());
+        Ok(Self {
+            actor: Actor { client, privileges },
+            roles: issued.roles,
+            lifetime: Duration::from_millis(left_ms),
+        })
+    }
 }

@@ -9,12 +9,14 @@ use common::error::Error;
 use common::reason::Reason;
 use kms_client::Client;
 use net::listener::Listener;
+use net::tls::pem_file;
+use ring::digest::{SHA256, digest};
 use tokio::net::TcpListener;
 
 use crate::cache::Cache;
 use crate::oidc::{Oidc, OidcOptions};
 use crate::privileges::Privileges;
-use crate::server::{self, Tls};
+use crate::server::{self, Tls, self_signed};
 use crate::session::Sessions;
 use crate::site::Site;
 use crate::state::State;
@@ -23,7 +25,7 @@ use crate::state::State;
 pub enum Access {
     /// Whoever has its token, on this port of 127.0.0.1; 0 for a free one.
     Loopback(u16),
-    /// People who log in at the hospital's provider.
+    /// People who log in at the hospital's provider, or else open a link.
     Network(Box<NetworkOptions>),
 }
 
@@ -32,10 +34,31 @@ pub struct NetworkOptions {
     pub listen: SocketAddr,
     /// `https://HOST[:PORT]`, as people type it.
     pub url: String,
-    /// A PEM file with the certificate of that host, and its chain.
-    pub certificate: PathBuf,
-    pub key: PathBuf,
-    pub oidc: OidcOptions,
+    pub certificate: Certificate,
+    /// Without it, operators make links with [`link_url`].
+    pub oidc: Option<OidcOptions>,
+}
+
+#[derive(Clone, Debug)]
+pub enum Certificate {
+    /// PEM files with the certificate of the console's host and its chain, and with its key.
+    Files { chain: PathBuf, key: PathBuf },
+    /// The console signs its own, and stores it in this folder.
+    SelfSigned(PathBuf),
+}
+
+/// The address that opens a session at the console `url`, with the secret of a link.
+///
+/// # Errors
+///
+/// `INVALID_ARGUMENT` unless `url` is `https://HOST[:PORT]`.
+pub fn link_url(url: &str, secret: &str) -> Result<String, Error> {
+    Ok(with_token(&Site::https(url)?, secret))
+}
+
+/// Browsers send the fragment to no server.
+fn with_token(site: &Site, token: &str) -> String {
+    format!("{}/#token={token}", site.origin())
 }
 
 impl NetworkOptions {
@@ -46,8 +69,27 @@ impl NetworkOptions {
     /// The first problem, as a start would report it.
     pub fn check(&self) -> Result<(), Error> {
         Site::https(&self.url)?;
-        Tls::load(self.certificate.clone(), self.key.clone())?;
-        self.oidc.check_files()
+        if let Certificate::Files { chain, key } = &self.certificate {
+            Tls::load(chain.clone(), key.clone())?;
+        }
+        self.oidc.as_ref().map_or(Ok(()), OidcOptions::check_files)
+    }
+}
+
+impl Certificate {
+    /// Also returns the fingerprint of a self-signed one.
+    fn load(self, site: &Site) -> Result<(Tls, Option<[u8; 32]>), Error> {
+        let folder = match self {
+            Self::Files { chain, key } => return Ok((Tls::load(chain, key)?, None)),
+            Self::SelfSigned(folder) => folder,
+        };
+
+        let path = self_signed::provide(&folder, site.host(), sys::clock::wall_ms())?;
+        let mut sha256 = [0; 32];
+        if let Some(certificate) = pem_file::certificates(&path)?.first() {
+            sha256.copy_from_slice(digest(&SHA256, certificate).as_ref());
+        }
+        Ok((Tls::load(path.clone(), path)?, Some(sha256)))
     }
 }
 
@@ -83,18 +125,25 @@ impl Console {
             }
             Access::Network(options) => {
                 let site = Site::https(&options.url)?;
-                let tls = Tls::load(options.certificate, options.key)?;
+                let tls = options.certificate.load(&site)?;
                 let callback = format!("{}/callback", site.origin());
-                let oidc = Box::pin(Oidc::discover(options.oidc, callback, &client)).await?;
-                (listen(options.listen).await?.0, site, Some(tls), Some(oidc))
+                let oidc = match options.oidc {
+                    Some(oidc) => Some(Box::pin(Oidc::discover(oidc, callback, &client)).await?),
+                    None => None,
+                };
+                (listen(options.listen).await?.0, site, Some(tls), oidc)
             }
         };
+        let (tls, self_signed_sha256) = tls.unzip();
+
         let state = Arc::new(State {
             cache: Box::pin(Cache::load(client.clone())).await?,
             sessions: Sessions::new(session_lifetime),
             client,
             site,
             oidc,
+            link_turn: tokio::sync::Mutex::default(),
+            self_signed_sha256: self_signed_sha256.flatten(),
             privileges,
         });
         Ok(Self {
@@ -110,12 +159,20 @@ impl Console {
     ///
     /// `INTERNAL` when the system has no random bytes.
     pub fn new_url(&self) -> Result<String, Error> {
-        let origin = self.state.site.origin();
-        if self.state.oidc.is_some() {
-            return Ok(format!("{origin}/"));
+        let site = &self.state.site;
+        if self.state.is_on_network() {
+            return Ok(format!("{}/", site.origin()));
         }
-        let token = self.state.sessions.issue_token()?;
-        Ok(format!("{origin}/#token={}", token.expose()))
+        Ok(with_token(
+            site,
+            self.state.sessions.issue_token()?.expose(),
+        ))
+    }
+
+    /// The SHA-256 of its certificate, if it has signed that itself.
+    #[must_use]
+    pub fn self_signed_sha256(&self) -> Option<[u8; 32]> {
+        self.state.self_signed_sha256
     }
 
     /// Serves until it is dropped, or until the identity may no longer be used; returns why.

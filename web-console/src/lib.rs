@@ -14,7 +14,7 @@
 //! * What is read ahead from cluster and collector: `cache/`
 //! * The figures of the overview: `overview/`
 //! * The list of the page's files: `server/assets.rs`
-//! * Login: `oidc/`
+//! * Login: `api/login.rs`; at a provider: `oidc/`
 //! * Sessions: `session.rs`; which are extended, for a screen on a wall: `api/mod.rs`
 //! * Under whose identity the console acts: `state.rs`
 //! * The identity of one session: `actor.rs`
@@ -36,4 +36,4 @@ mod state;
 
 pub use self::oidc::OidcOptions;
 pub use ::oidc::{BadRequiredClaim, RequiredClaim};
-pub use console::{Access, Console, NetworkOptions};
+pub use console::{Access, Certificate, Console, NetworkOptions, link_url};

@@ -181,3 +181,6 @@ pub(crate) const CASE_ROWS_MAX: usize = 300;
 
 /// How long the orders of a case may take to complete, as on the command line.
 pub(crate) const CASE_ORDER_WAIT: Duration = Duration::from_secs(10);
+
+/// The pause after a refused link. Anybody can present one, and each is an audit record.
+pub(crate) const LINK_PAUSE: Duration = Duration::from_millis(500);

@@ -37,7 +37,7 @@ struct Entry {
 
 pub(crate) struct Session {
     key: SecretHash,
-    /// Who logged in at the provider; `None` on loopback.
+    /// Who logged in; `None` on loopback.
     pub(crate) person: Option<Person>,
     /// The person's own certificate, where people make changes.
     pub(crate) login: Option<Login>,
@@ -45,9 +45,9 @@ pub(crate) struct Session {
     recorded: Mutex<HashMap<Option<String>, Duration>>,
 }
 
-/// Somebody whom the provider has authenticated.
+/// Somebody whom the provider or a link has authenticated.
 pub(crate) struct Person {
-    /// The claim `sub`.
+    /// The claim `sub`, or `operator:ID`.
     pub(crate) subject: String,
     /// For the audit log: the claims by which the directory knows the person. May be empty.
     pub(crate) account: String,

@@ -38,7 +38,8 @@ impl Site {
         let parsed = Url::parse(url).ok();
         let parsed = parsed.filter(|it| it.scheme() == "https" && is_origin(it));
         let parsed = parsed.ok_or_else(|| {
-            let message = "write --url as https://HOST or https://HOST:PORT, without a path";
+            let message =
+                "write the console's address as https://HOST or https://HOST:PORT, without a path";
             Error::new(Reason::InvalidArgument, message)
         })?;
         Ok(Self {
@@ -49,6 +50,13 @@ impl Site {
 
     pub(crate) fn origin(&self) -> &str {
         &self.origin
+    }
+
+    /// The name or address, without brackets.
+    pub(crate) fn host(&self) -> &str {
+        let authority = self.origin.split_once("://").map_or("", |(_, rest)| rest);
+        let host = authority.strip_suffix(&format!(":{}", self.port));
+        host.unwrap_or(authority).trim_matches(['[', ']'])
     }
 
     pub(crate) fn is_https(&self) -> bool {

@@ -17,8 +17,12 @@ pub(crate) struct State {
     pub(crate) client: Client,
     pub(crate) site: Site,
     pub(crate) sessions: Sessions,
-    /// `None` on loopback.
+    /// `None` on loopback, and where links open the sessions.
     pub(crate) oidc: Option<Oidc>,
+    /// Held while the cluster judges a link.
+    pub(crate) link_turn: tokio::sync::Mutex<()>,
+    /// The fingerprint of the console's certificate, unless that is the hospital's.
+    pub(crate) self_signed_sha256: Option<[u8; 32]>,
     pub(crate) privileges: Arc<Privileges>,
     pub(crate) cache: Cache,
 }
@@ -26,7 +30,15 @@ pub(crate) struct State {
 impl State {
     /// Whether each person who logs in gets a certificate of their own.
     pub(crate) fn allows_changes(&self) -> bool {
-        self.oidc.as_ref().is_some_and(Oidc::allows_changes)
+        self.accepts_links() || self.oidc.as_ref().is_some_and(Oidc::allows_changes)
+    }
+
+    pub(crate) fn accepts_links(&self) -> bool {
+        self.is_on_network() && self.oidc.is_none()
+    }
+
+    pub(crate) fn is_on_network(&self) -> bool {
+        self.site.is_https()
     }
 
     /// The identity under which this session changes something, or reads what not every role may

@@ -8,6 +8,7 @@ use kms_client::model::{HiddenCause, Secret};
 use kms_client::reason::Reason;
 use serde_json::{Map, Value, json};
 
+use crate::fields::Fields;
 use crate::response::{Answer, Refusal, Result};
 
 /// A version as Vault's clients know it.
@@ -95,20 +96,33 @@ impl Version {
 }
 
 /// Lists the secrets and folders directly below `folder`.
-pub(super) async fn list(client: &Client, folder: &str) -> Result {
+pub(super) async fn list(client: &Client, folder: &str, fields: &Fields) -> Result {
+    let excludes_deleted = fields.flag("exclude_deleted")?;
     let folder = format!("{}/", folder.trim_end_matches('/'));
     let secrets = client.list_all_secrets(&folder).await?;
 
-    let keys: BTreeSet<&str> = secrets
-        .iter()
-        .filter(|secret| !secret.removed)
-        .filter_map(|secret| secret.name.strip_prefix(&folder))
-        .filter_map(|below| below.split_inclusive('/').next())
-        .collect();
+    let mut keys = BTreeSet::new();
+    for secret in secrets.iter().filter(|secret| !secret.removed) {
+        let below = secret.name.strip_prefix(&folder).unwrap_or_default();
+        let Some(key) = below.split_inclusive('/').next() else {
+            continue;
+        };
+
+        // As in Vault, a folder stays although all its secrets are deleted.
+        if key.ends_with('/') || !(excludes_deleted && is_deleted(secret)) {
+            keys.insert(key);
+        }
+    }
     if keys.is_empty() {
         return Err(Refusal::not_found());
     }
     Answer::new("kv", &json!({ "keys": keys })).ok()
+}
+
+/// Whether its current version has a time of deletion in its metadata.
+fn is_deleted(secret: &Secret) -> bool {
+    let is_readable = |number| secret.versions.iter().any(|it| it.version == number);
+    secret.current_version.is_some_and(|it| !is_readable(it))
 }
 
 pub(super) async fn read(client: &Client, name: &str) -> Result {

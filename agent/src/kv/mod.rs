@@ -31,7 +31,7 @@ pub(crate) async fn respond(
         ("data", Operation::Patch) => data::patch(client, locks, valid_name?, &request).await,
         ("data", Operation::Delete) => deletion::delete_current(client, valid_name?).await,
 
-        ("metadata", Operation::List) => metadata::list(client, &name).await,
+        ("metadata", Operation::List) => metadata::list(client, &name, &request.fields).await,
         ("metadata", Operation::Read) => metadata::read(client, &name).await,
         ("metadata", Operation::Write | Operation::Patch) => {
             settings::configure(client, valid_name?, &request).await

@@ -19,6 +19,7 @@ import apply
 
 OWN = "10.20.0.1:7100"
 REQUEST = {
+    "unit_lines": [],
     "folders": [],
     "files": [],
     "addresses": [OWN],

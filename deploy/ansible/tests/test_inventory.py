@@ -25,6 +25,7 @@ ACCEPTED: dict[str, list[Any]] = {
     "ward_archive_keep_days": ["forever", "30"],
     "ward_wait_seconds": ["5", 600],
     "ward_confirm": [True, "true"],
+    "ward_archive_copy": [False, "mounted", {"source": "nas:/copies", "type": "nfs"}],
     "ward_name": ["Intensive care"],
 }
 REFUSED: dict[str, list[Any]] = {
@@ -41,6 +42,13 @@ REFUSED: dict[str, list[Any]] = {
     "ward_tolerated_faults": ["DEVICE_NOT_FOUND"],
     "ward_files": [["a.pem"], [{"src": "a.pem"}]],
     "ward_confirm": ["maybe"],
+    "ward_archive_copy": ["yes", {"host": 7}],
+    "ward_mail": [
+        "it@hospital.example",
+        {"to": "it", "from": "ward@hospital.example", "server": "mail:25"},
+        {"to": "it@hospital.example", "from": "ward@hospital.example", "server": "mail"},
+        {"to": "a@b", "from": "c@d", "server": "mail:25", "password": "secret"},
+    ],
     "ward_signing_key": ["12AB12AB", "it@hospital.example"],
 }
 

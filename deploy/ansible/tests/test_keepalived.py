@@ -31,6 +31,11 @@ class KeepalivedTest(unittest.TestCase):
         lines = expand(keepalived(SHIPPED.read_text(), LONGEST_VALUES, True)).splitlines()
         self.assertLess(max(len(line.strip()) for line in lines), 1024)
 
+    def test_no_script_is_in_a_folder_that_is_a_link(self) -> None:
+        """keepalived 2.3 disables such a script, and runs on without it."""
+        folders = re.findall(r'script "(\S+)/', SHIPPED.read_text())
+        self.assertEqual(set(folders), {"/usr/bin"})
+
     def test_without_the_floating_mac_address_the_checks_remain(self) -> None:
         text = keepalived(SHIPPED.read_text(), LONGEST_VALUES, False)
         self.assertEqual(re.findall(r"^vrrp_script (\w+)", text, re.MULTILINE), ["ward_checks"])

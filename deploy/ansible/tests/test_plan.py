@@ -9,6 +9,7 @@ from typing import Any
 from ward_dangers import dangers
 from ward_enrolment import enrolment_problems
 from ward_plan import Table, plan
+from ward_shares import shares
 from ward_site import site
 
 GROUPS = {"nodes": ["kms-1", "kms-2"], "cores": ["core-1"], "collector": ["store"]}
@@ -32,8 +33,15 @@ collector = {address = "10.20.0.6:7300"}
 bounds = {connect = ["10.30.0.7"], ports = ["104"]}
 """
 
+UNMOUNTED = {"is_mounted": False, "is_writable": False, "line": None, "has_timer": False}
+MOUNTED = {**UNMOUNTED, "is_mounted": True, "is_writable": True}
 EMPTY: Table = {
-    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running", "mounted_share")),
+    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running")),
+    "shares": {"backups": MOUNTED, "archives": UNMOUNTED},
+    "copies": [],
+    "marks": [],
+    "console_options": "",
+    "nft_version": "v1.0.6",
     "has_collector_backups": False,
     "format": "deb",
     "free_mib": {"/usr": 512},
@@ -49,7 +57,7 @@ NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER, "is_node_runni
 SILENT_NODE: Table = {**EMPTY, "enrolled": ["node"]}
 CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
 OPTIONS: Table = {
-    **dict.fromkeys(("archive_dir", "floating")),
+    **dict.fromkeys(("archive_copy", "archive_dir", "floating", "is_restore")),
     "version": "1",
     "uid": 921,
     "keep_days": 30,
@@ -62,20 +70,25 @@ OPTIONS: Table = {
     "collector": {},
     "replace": [],
 }
+BOX = {"device_port": "eth1", "group": None}
 
 
-def site_of(surveys: Table, may_create: bool = False) -> Table:
+def variables_of(surveys: Table) -> Table:
     """A host without a survey is left out by `--limit`."""
     hosts: Table = {name: {"ansible_host": address} for name, address in ADDRESSES.items()}
     for name, survey in surveys.items():
         hosts[name]["ward_survey"] = {"rc": 0, "stdout": json.dumps(survey)}
-    return site(hosts, GROUPS, list(surveys), may_create)
+    return hosts
+
+
+def site_of(surveys: Table, may_create: bool = False, is_restore: bool = False) -> Table:
+    return site(variables_of(surveys), GROUPS, list(surveys), may_create, is_restore)
 
 
 def plan_in(whole: Table, name: str, found: Table, **options: Any) -> Table:
     """The plan with all problems of the host, as tasks/prepare.yml gathers them."""
     options = {**OPTIONS, "name": name, **options}
-    result = plan(found, options, whole)
+    result = plan(found, options, whole, shares(found, options, whole))
 
     refusals = enrolment_problems(result, found, options, whole) + dangers(result, found)
     return {**result, "problems": result["problems"] + refusals}
@@ -188,18 +201,26 @@ class Plans(unittest.TestCase):
         self.assert_stops(plan_in(whole, "store", EMPTY), "ward_replace=store")
         self.assertFalse(plan_in(whole, "store", EMPTY, replace=["store"])["problems"])
 
-    def test_a_mounted_share_must_be_that_of_the_inventory(self) -> None:
-        share = {"source": "//nas/ward", "type": "cifs", "options": "uid=921,password=secret"}
-        line = {"source": "//nas/ward", "type": "cifs", "options": "nofail,uid=921"}
+    def test_a_box_with_an_old_nft_stops_the_run(self) -> None:
+        whole = site_of({"kms-1": NODE})
+        box = {**whole["hosts"]["store"], "groups": ["boxes"]}
+        whole = {**whole, "hosts": {**whole["hosts"], "store": box}}
 
-        for same in (line, None):
-            found = {**NODE, "mounted_share": same}
-            self.assertFalse(plan_of("kms-1", found, backup_share=share)["problems"])
+        self.assertFalse(plan_in(whole, "store", EMPTY, **BOX)["problems"])
+        old = {**EMPTY, "nft_version": "v0.9.8"}
+        self.assert_stops(plan_in(whole, "store", old, **BOX), "nft is too old")
 
-        for other in ({**line, "source": "//old/ward"}, {**line, "options": "nofail"}, {}):
-            found = {**NODE, "mounted_share": other}
-            self.assert_stops(plan_of("kms-1", found, backup_share=share), "/etc/fstab")
-            self.assertFalse(plan_of("kms-1", found, backup_share="mounted")["problems"])
+    def test_a_console_needs_no_options_and_keeps_those_that_it_has(self) -> None:
+        whole = site_of({"kms-1": NODE})
+        console = {**whole["hosts"]["store"], "groups": ["console"]}
+        whole = {**whole, "hosts": {**whole["hosts"], "store": console}}
+
+        new = plan_in(whole, "store", EMPTY, console_options=None)["services"]["console"]
+        self.assertIn("--url https://10.20.0.6", new["text"])
+
+        by_hand = {**EMPTY, "console_options": "--listen 0.0.0.0:1 --url=https://a --oidc-issuer b"}
+        kept = plan_in(whole, "store", by_hand, console_options=None)["services"]["console"]
+        self.assertEqual((kept["text"], kept["url"], kept["has_provider"]), ("", "https://a", True))
 
     def test_no_node_is_added_while_a_member_has_no_host(self) -> None:
         member = "kms.hospital.example:7100"

@@ -22,8 +22,8 @@ class Survey(unittest.TestCase):
     def test_the_line_of_the_share_is_reported_without_its_password(self) -> None:
         fstab = Path(self.enterContext(tempfile.TemporaryDirectory())) / "fstab"
         fstab.write_text(FSTAB)
-        self.enterContext(patch.multiple(survey, FSTAB=fstab, succeeds=lambda *_: True))
+        self.enterContext(patch.object(survey, "FSTAB", fstab))
 
         expected = {"source": "//nas/ward", "type": "cifs", "options": "uid=921"}
-        self.assertEqual(survey.mounted_share("/mnt/backups"), expected)
-        self.assertEqual(survey.mounted_share("/mnt/other"), {})
+        self.assertEqual(survey.fstab_line("/mnt/backups"), expected)
+        self.assertIsNone(survey.fstab_line("/mnt/other"))

@@ -7,6 +7,7 @@ use std::ops::Not;
 use std::path::PathBuf;
 
 use archive::reader::StoreSettings;
+use archive::writer::{FolderSettings, StoreLocation};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -493,7 +494,7 @@ pub struct Archive {
     /// The hash that proves segments of format 2; by default the faster on this processor. FIPS
     /// approves only SHA-256.
     pub root_hash: Option<RootHash>,
-    /// An S3-compatible store to which closed segments are uploaded.
+    /// An S3-compatible store, or a folder on a share, that gets a copy of closed segments.
     pub store: Option<ArchiveStore>,
     /// Rules for one device. Except for `capacity_gib`, the defaults are the values of `[archive]`.
     #[serde(default, rename = "device", skip_serializing_if = "Vec::is_empty")]
@@ -516,12 +517,16 @@ pub struct AdoptedArchive {
     pub accept_loss: Option<bool>,
 }
 
-/// `[archive.store]`: a place in a store that speaks S3. The credentials are elsewhere.
+/// `[archive.store]`: a prefix in a store that speaks S3, or a folder. Credentials are elsewhere.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct ArchiveStore {
     /// `s3://BUCKET/PREFIX`, with a prefix that nothing else uses.
-    pub url: String,
+    pub url: Option<String>,
+    /// Instead of `url`: a folder on a share, which exists and which nothing else uses.
+    pub folder: Option<PathBuf>,
+    /// With `folder`: the space that the copy leaves free; by default a tenth, at most 100 GiB.
+    pub reserve_gib: Option<u64>,
     /// As in `[backup.store]` of `node.toml`.
     pub endpoint: Option<String>,
     /// As in `[backup.store]`.
@@ -530,7 +535,7 @@ pub struct ArchiveStore {
     pub ca: Option<PathBuf>,
     /// As in `[backup.store]`.
     pub credentials: Option<PathBuf>,
-    /// Days until an uploaded segment is removed from the disk; by default it stays.
+    /// With `url`: days until an uploaded segment is removed from the disk; by default it stays.
     #[serde(rename = "keep_local_days")]
     pub local_retention_days: Option<u64>,
 }
@@ -599,23 +604,23 @@ impl Archive {
 }
 
 impl ArchiveStore {
-    /// How the store is reached.
+    /// Where the store is. `None` unless it has either a URL or a folder.
     #[must_use]
-    pub fn settings(&self) -> StoreSettings {
-        let Self {
-            url,
-            endpoint,
-            region,
-            ca,
-            credentials,
-            local_retention_days: _,
-        } = self.clone();
-        StoreSettings {
-            url,
-            endpoint,
-            region,
-            ca,
-            credentials,
+    pub fn location(&self) -> Option<StoreLocation> {
+        match (&self.url, &self.folder) {
+            (Some(url), None) => Some(StoreLocation::S3(StoreSettings {
+                url: url.clone(),
+                endpoint: self.endpoint.clone(),
+                region: self.region.clone(),
+                ca: self.ca.clone(),
+                credentials: self.credentials.clone(),
+            })),
+            (None, Some(folder)) => Some(StoreLocation::Folder(FolderSettings {
+                // Without a final slash, which would make it another store.
+                dir: folder.components().collect(),
+                reserve_bytes: self.reserve_gib.map(|gib| gib.saturating_mul(1 << 30)),
+            })),
+            (Some(_), Some(_)) | (None, None) => None,
         }
     }
 }

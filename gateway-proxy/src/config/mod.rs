@@ -1,6 +1,7 @@
 //! The configuration as meant: every value checked, before a port is bound. Made from
 //! [`file::ConfigFile`]; taken by `process`.
 
+mod archive_store;
 mod bounds;
 mod cluster;
 mod cores;

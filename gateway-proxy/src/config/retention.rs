@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
+use std::path::Path;
 use std::time::Duration;
 
 use archive::writer::{
@@ -11,7 +12,7 @@ use common::ids::DeviceId;
 use envelope::segment::RootHash;
 
 use super::file::{self, ArchiveMode};
-use super::{ConfigError, at_most, meaningless, parse};
+use super::{ConfigError, archive_store, at_most, meaningless, parse};
 
 /// What a number may be. A segment is read as a whole when it is indexed, and goes as a whole.
 const SEGMENT_MIB: RangeInclusive<u64> = 1..=1_024;
@@ -40,7 +41,7 @@ pub(super) fn archive(
         let message = "cannot be empty; leave it out, or name a key that signs".into();
         return meaningless("archive.sign_with".into(), message);
     }
-    settings.upload = written.store.as_ref().map(store).transpose()?;
+    settings.upload = store(written.store.as_ref(), &written.dir)?;
     Ok((written.mode == ArchiveMode::On).then_some(settings))
 }
 
@@ -54,7 +55,7 @@ pub(super) fn adopted(written: Option<&file::Archive>) -> Result<Vec<WriterConfi
     }
     at_most(written.adopted.len(), "archive.adopt")?;
 
-    let url_of = |store: &file::ArchiveStore| store.url.trim_end_matches('/').to_owned();
+    let url_of = |store: &file::ArchiveStore| store.location()?.name();
     let mut dirs = HashSet::from([&written.dir]);
     let mut urls: HashSet<_> = written.store.iter().map(url_of).collect();
     let mut all = Vec::new();
@@ -71,7 +72,7 @@ pub(super) fn adopted(written: Option<&file::Archive>) -> Result<Vec<WriterConfi
             ..rules(written)?
         };
         settings.sign_with = written.sign_with.clone();
-        settings.upload = adopted.store.as_ref().map(store).transpose()?;
+        settings.upload = store(adopted.store.as_ref(), &adopted.dir)?;
         settings.adoption = Some(Adoption {
             accepts_loss: adopted.accept_loss == Some(true),
         });
@@ -88,16 +89,15 @@ pub(super) fn root_hash(written: Option<&file::Archive>) -> RootHash {
     }
 }
 
-fn store(written: &file::ArchiveStore) -> Result<UploadSettings, ConfigError> {
-    let store = written.settings();
-    if let Err(error) = store.place() {
-        return meaningless("archive.store.url".into(), error.to_string());
-    }
+fn store(
+    written: Option<&file::ArchiveStore>,
+    archive: &Path,
+) -> Result<Option<UploadSettings>, ConfigError> {
+    let Some(written) = written else {
+        return Ok(None);
+    };
     let local_retention = retention("store.keep_local_days", written.local_retention_days)?;
-    Ok(UploadSettings {
-        store,
-        local_retention,
-    })
+    archive_store::check(written, archive, local_retention).map(Some)
 }
 
 fn rules(written: &file::Archive) -> Result<RetentionRules, ConfigError> {
@@ -323,6 +323,15 @@ fail_mode = "gap"
             ("durable = true\nfail_mode = \"gap\"", "archive.fail_mode"),
             ("sign_with = \"\"", "archive.sign_with"),
             ("[store]\nurl = \"ward/a\"", "archive.store.url"),
+            (
+                "[store]\nurl = \"s3://a/b\"\nfolder = \"/c\"",
+                "archive.store",
+            ),
+            ("[store]\nfolder = \"c\"", "archive.store.folder"),
+            (
+                "[store]\nfolder = \"/c\"\nkeep_local_days = 1",
+                "archive.store.keep_local_days",
+            ),
             (
                 "[store]\nurl = \"s3://ward/a\"\nkeep_local_days = 0",
                 "archive.store.keep_local_days",

@@ -61,7 +61,7 @@ impl Attempt {
 impl Client {
     /// Sends the request of a verb until it is answered. Verbs leave `write` and `read` empty: both
     /// are set here.
-    pub(super) async fn call<R: Rpc>(&self, request: R) -> Result<R::Response, Error> {
+    pub(crate) async fn call<R: Rpc>(&self, request: R) -> Result<R::Response, Error> {
         // Operators' services are served by the leader alone.
         let route = if R::PATH.starts_with("/ward.admin.") {
             Route::Leader

@@ -488,7 +488,9 @@ fn has_key_ended(node: &NodeContext, id: &str, key: &state::SpkiHash) -> bool {
     let now_ms = node.replica.agreed_ms();
     node.replica.read(|index| {
         let operator = index.identity(Role::Operator, id);
-        index.has_key_ended(id, now_ms) && operator.is_some_and(|it| it.accepts(key))
+        let follows_key =
+            || operator.is_some_and(|it| it.accepts(key)) || index.link_session(id, key).is_some();
+        index.has_key_ended(id, now_ms) && follows_key()
     })
 }
 

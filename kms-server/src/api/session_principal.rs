@@ -1,4 +1,4 @@
-//! A caller whose key is from a login, as policies see it.
+//! A caller whose key is from a login or a link, as policies see it.
 
 use common::login::LoginKind;
 
@@ -7,11 +7,11 @@ use crate::api::context::NodeContext;
 use crate::policy::{LoginAttributes, Principal, PrincipalKind};
 use crate::state::Role;
 
-/// Describes, for the policies, an operator who has logged in by single sign-on.
+/// Describes, for the policies, an operator who acts in a session.
 ///
-/// An operator's name can have both a permanent key and temporary keys from logins (sessions). A
-/// session gets the roles of the person's groups at the login provider, never the roles of the
-/// permanent key. `None` means that the caller is no operator, or does not use a session.
+/// An operator's name can have both a permanent key and temporary keys (sessions). One from single
+/// sign-on gets the roles of the person's groups at the login provider, and one from a link those
+/// of the permanent key. `None` means that the caller is no operator, or does not use a session.
 pub(super) fn of_session(node: &NodeContext, caller: &Caller) -> Option<Principal> {
     if caller.role != Role::Operator {
         return None;
@@ -20,14 +20,30 @@ pub(super) fn of_session(node: &NodeContext, caller: &Caller) -> Option<Principa
     let key_hash = &caller.spki_sha256;
 
     node.replica.read(|index| {
-        let person = index.person(id)?;
+        let person = index.person(id);
+        if person.is_none() && index.console_links(id).is_none() {
+            return None;
+        }
 
-        if let Some(session) = index.session(id, key_hash) {
+        if index.link_session(id, key_hash).is_some() {
+            return Some(Principal {
+                kind: PrincipalKind::Operator(index.operator_roles(id)),
+                id: id.to_owned(),
+                login: Some(LoginAttributes {
+                    console: true,
+                    by_link: true,
+                    ..LoginAttributes::default()
+                }),
+            });
+        }
+
+        if let Some((person, session)) = person.zip(index.session(id, key_hash)) {
             return Some(Principal {
                 kind: PrincipalKind::Operator(person.roles),
                 id: id.to_owned(),
                 login: Some(LoginAttributes {
                     console: session.kind == LoginKind::Console,
+                    by_link: false,
                     listed: index.is_listed(id),
                     amr: session.amr.clone(),
                     acr: session.acr.clone(),

@@ -164,6 +164,9 @@ services! {
         DeleteLoginProviderRequest: Write = logins::provider::delete;
         ListLoginsRequest: Read = logins::sessions::list;
         LogoutRequest: Write = logins::sessions::log_out;
+        CreateConsoleLinkRequest: Write = logins::links::create;
+        UseConsoleLinkRequest: Write = logins::links::open_session;
+        RevokeConsoleLinksRequest: Write = logins::links::revoke;
     }
 
     admin::route_admin_service_server, Leader, BATCH_BYTES_MAX {
@@ -351,7 +354,8 @@ impl Verb {
             // Whatever made the operator seal must be removable before keys are used again.
             || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
                 "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy", "ListIdentities",
-                "RevokeIdentity", "DeleteLoginProvider", "Logout", "PreviewCutOff"]
+                "RevokeIdentity", "DeleteLoginProvider", "Logout", "PreviewCutOff",
+                "RevokeConsoleLinks"]
                 .contains(&self.name)
     }
 

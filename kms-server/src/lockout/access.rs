@@ -262,6 +262,7 @@ impl Credential {
 
         let login = LoginAttributes {
             console: settings.tool_client_id.is_empty(),
+            by_link: false,
             listed: index.is_listed(id),
             amr: session.amr.clone(),
             acr: session.acr.clone(),

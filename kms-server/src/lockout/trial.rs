@@ -68,6 +68,7 @@ pub(crate) fn access_records(index: &Index) -> Index {
         RecordId::PersonLink(String::new()),
         RecordId::StoredCertificates(Role::Operator, String::new()),
         RecordId::CancelledSteps,
+        RecordId::ConsoleLinks(String::new()),
     ])
 }
 

@@ -258,8 +258,11 @@ fn is_change(line: &Line) -> bool {
 
 const OTHER_CHANGES: [&str; 4] = ["Join", "EndPlain", "ProveSeal", "DestroyKey"];
 /// Steps towards a change, which has a record of its own, the upkeep of backups, and sessions.
-const NEVER_REPEATED: [&str; 6] = [
+const NEVER_REPEATED: [&str; 9] = [
     "Logout",
+    "CreateConsoleLink",
+    "UseConsoleLink",
+    "RevokeConsoleLinks",
     "ApproveRequest",
     "RejectRequest",
     "GetImportParameters",

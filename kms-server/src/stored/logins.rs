@@ -11,6 +11,7 @@ pub(super) fn ids() -> Vec<RecordId> {
         RecordId::LoginProvider,
         RecordId::Person(text("ada")),
         RecordId::PersonLink(text("ada")),
+        RecordId::ConsoleLinks(text("ada")),
     ]
 }
 
@@ -21,6 +22,12 @@ pub(super) fn records() -> Vec<Record> {
             revision: 2,
             listed_by: [(text("ada"), vec![text("by")])].into(),
         })),
+        Record::ConsoleLinks(vec![ConsoleLink {
+            secret_sha256: [2; 32],
+            expires_ms: 5,
+            lifetime_ms: 6,
+            session: Some(session(LoginKind::Console, SessionState::Active)),
+        }]),
         Record::PersonLink(Box::new(PersonLink {
             directory_id: text("t/o"),
             subjects: vec![(LoginKind::Console, text("subject"))],
@@ -55,6 +62,21 @@ pub(super) fn commands() -> Vec<Command> {
             login: login(),
             directory_id: text("t/o"),
         })),
+        Command::CreateConsoleLink(CreateConsoleLink {
+            operator: text("ada"),
+            spki_sha256: [1; 32],
+            secret_sha256: [2; 32],
+            expires_ms: 5,
+            lifetime_ms: 6,
+        }),
+        Command::UseConsoleLink(UseConsoleLink {
+            secret_sha256: [2; 32],
+            spki_sha256: [1; 32],
+            agreed_ms: 7,
+        }),
+        Command::RevokeConsoleLinks(RevokeConsoleLinks {
+            operator: text("ada"),
+        }),
         Command::Logout(Logout {
             operator: text("ada"),
             spki_sha256: [1; 32],

@@ -19,6 +19,7 @@ mod backups;
 mod batch;
 mod bindings;
 mod clones;
+mod console_links;
 mod containment;
 mod containment_waits;
 mod destruction;

@@ -2,6 +2,7 @@
 //! ID token to one key.
 
 use std::str::FromStr;
+use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -51,6 +52,20 @@ impl FromStr for LoginKind {
         found.ok_or("the kind of a login is tool or console")
     }
 }
+
+/// What the cluster stores of the secret in a link for a console.
+#[must_use]
+pub fn link_hash(secret: &str) -> [u8; 32] {
+    let mut hash = [0; 32];
+    hash.copy_from_slice(digest(&SHA256, secret.as_bytes()).as_ref());
+    hash
+}
+
+/// How long a link for a console can be used.
+pub const LINK_VALIDITY: Duration = Duration::from_mins(10);
+
+/// The longest session that such a link can open.
+pub const LINK_LIFETIME_MAX: Duration = Duration::from_hours(12);
 
 /// Begins the sentence among a request's effects that says why its reader cannot approve it.
 pub const CANNOT_APPROVE: &str = "you cannot approve this request: ";

@@ -273,6 +273,9 @@ pub const LEDGER_DIVERGED: &str = "LEDGER_DIVERGED";
 /// The reason in a core's health while it does not maintain a folder of `[[archive.adopt]]`.
 pub const ADOPTION_FAILED: &str = "ADOPTION_FAILED";
 
+/// The reason in a core's health while closed segments do not reach its `[archive.store]`.
+pub const ARCHIVE_COPY_FAILING: &str = "ARCHIVE_COPY_FAILING";
+
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 

@@ -37,6 +37,14 @@ pub(super) fn describe(subject: &str, error: &StoreError) -> io::Error {
              list the bucket, and to read, write and delete what is under the prefix"
                 .to_owned(),
         ),
+        // Not `Storage`, for which readers would call the file damaged.
+        (_, "InvalidObjectState") => (
+            io::ErrorKind::Other,
+            Reason::Denied,
+            "it is in a storage class that cannot be read at once (InvalidObjectState): restore \
+             it in the store, and remove the bucket's rule that moves files to that class"
+                .to_owned(),
+        ),
         // Several stores answer 403 to that, too.
         (_, code) if FULL.contains(&code) => (
             io::ErrorKind::StorageFull,
@@ -154,6 +162,18 @@ mod tests {
             !text.contains("AKIA1") && !text.contains("StringToSign"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn a_file_in_cold_storage_is_neither_damaged_nor_worth_another_try() {
+        let error = StoreError::PermissionDenied {
+            path: "a".into(),
+            source: "status code: 403: <Error><Code>InvalidObjectState</Code></Error>".into(),
+        };
+        let described = describe("s3://ward/a", &error).downcast::<Error>().unwrap();
+
+        assert_eq!(described.reason(), Reason::Denied);
+        assert!(described.message().contains("storage class"), "{described}");
     }
 
     // Mutation: whatever is answered with 403 is a matter of credentials.

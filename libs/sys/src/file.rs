@@ -8,12 +8,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::io::Errno;
+
 use crate::crash::{self, Point};
 use crate::disk::with_reserve;
 use crate::{durable, owner};
 
 /// Puts `bytes` at `path` so that, whenever the power goes, the file is the old one or the new
-/// one, whole; when this returns, it is the new one. `mode` is set exactly, whatever the umask.
+/// one, whole; when this returns, it is the new one. `mode` is set exactly, if the file system can.
 /// On a full disk it uses the process's [reserve](with_reserve). What root writes gets the
 /// [owner] of its folder.
 ///
@@ -88,6 +91,23 @@ pub fn is_full(error: &io::Error) -> bool {
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     std::fs::rename(from, to)?;
     sync_dir(directory_of(to))
+}
+
+/// Gives the file `from` the name `to` instead, and replaces no file. It syncs nothing.
+///
+/// # Errors
+///
+/// `AlreadyExists`, or another error of the file system.
+pub fn rename_new(from: &Path, to: &Path) -> io::Result<()> {
+    match renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE) {
+        // NFS does not support the flag; a link does not replace a file either.
+        Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => {
+            std::fs::hard_link(from, to)?;
+            drop(std::fs::remove_file(from));
+            Ok(())
+        }
+        renamed => Ok(renamed?),
+    }
 }
 
 /// Makes the names in directory `path` durable: files created, renamed or removed in it.
@@ -196,13 +216,22 @@ fn write_and_rename(
     bytes: &[u8],
     mode: u32,
 ) -> io::Result<()> {
-    file.set_permissions(Permissions::from_mode(mode))?;
+    match file.set_permissions(Permissions::from_mode(mode)) {
+        // An SMB share has the modes of its mount. The file was created with no wider one.
+        Err(error) if has_fixed_modes(&error) => {}
+        changed => changed?,
+    }
     file.write_all(bytes)?;
     durable::sync(&file)?;
     crash::at(Point::FileWritten);
     std::fs::rename(temporary, path)?;
     crash::at(Point::FileRenamed);
     Ok(())
+}
+
+fn has_fixed_modes(error: &io::Error) -> bool {
+    use io::ErrorKind::{PermissionDenied, Unsupported};
+    matches!(error.kind(), PermissionDenied | Unsupported)
 }
 
 /// Makes a new file beside `path`. A name that is taken is a former process's leftover: in a

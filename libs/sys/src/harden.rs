@@ -29,7 +29,7 @@ pub fn process() -> Vec<String> {
         warnings.push(format!("the limit of open files is not raised: {error}"));
     }
     match std::fs::read_to_string("/proc/swaps") {
-        Ok(swaps) => warnings.extend(swap_warning(&swaps)),
+        Ok(swaps) => warnings.extend(swap_warning(&swaps, &swap_limit().unwrap_or_default())),
         Err(error) => warnings.push(format!("swap is not checked: {error}")),
     }
     warnings
@@ -45,18 +45,26 @@ pub fn raise_open_files() -> rustix::io::Result<()> {
     rustix::process::setrlimit(Resource::Nofile, raised)
 }
 
+/// What this process's cgroup may swap. Only cgroup v2 has that limit, which `MemorySwapMax=` sets.
+fn swap_limit() -> Option<String> {
+    let cgroups = std::fs::read_to_string("/proc/self/cgroup").ok()?;
+    let own = cgroups.lines().find_map(|line| line.strip_prefix("0::"))?;
+    std::fs::read_to_string(format!("/sys/fs/cgroup{own}/memory.swap.max")).ok()
+}
+
 /// Reads `/proc/swaps`: a heading, then one line for each swap area, its name first.
-fn swap_warning(swaps: &str) -> Option<String> {
+fn swap_warning(swaps: &str, limit: &str) -> Option<String> {
     let areas: Vec<&str> = swaps
         .lines()
         .skip(1)
         .filter_map(|line| line.split_whitespace().next())
         .collect();
-    if areas.is_empty() {
+    if areas.is_empty() || limit.trim() == "0" {
         return None;
     }
     Some(format!(
-        "swap is on ({}): secrets may reach the disk; switch it off or encrypt it",
+        "swap is on ({}): secrets may reach the disk; switch it off or encrypt it. A unit's \
+         MemorySwapMax=0 works only with cgroup v2",
         areas.join(", ")
     ))
 }
@@ -83,8 +91,11 @@ mod tests {
     #[test]
     fn swap_is_reported_by_name() {
         let heading = "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n";
-        assert_eq!(swap_warning(heading), None);
+        assert_eq!(swap_warning(heading, ""), None);
         let on = format!("{heading}/dev/sda2                 partition\t1\t0\t-2\n");
-        assert!(swap_warning(&on).unwrap().contains("/dev/sda2"));
+        for limit in ["", "max\n", "4096\n"] {
+            assert!(swap_warning(&on, limit).unwrap().contains("/dev/sda2"));
+        }
+        assert_eq!(swap_warning(&on, "0\n"), None);
     }
 }

@@ -9,7 +9,7 @@
 use std::io;
 use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -24,6 +24,7 @@ struct Shared {
     timeout: Duration,
     has_own_table: bool,
     late_calls: Arc<AtomicUsize>,
+    is_ended: AtomicBool,
     queue: Mutex<Option<Sender<Call>>>,
 }
 
@@ -66,6 +67,7 @@ impl StoreThread {
             timeout,
             has_own_table,
             late_calls: Arc::default(),
+            is_ended: AtomicBool::new(false),
             queue: Mutex::default(),
         })))
     }
@@ -113,11 +115,19 @@ impl StoreThread {
         })
     }
 
-    /// Whether a call has timed out, and has not ended yet.
+    /// Lets the call that is waited for time out now, and all later ones.
+    pub fn end(&self) {
+        if let Some(shared) = &self.0 {
+            shared.is_ended.store(true, Ordering::SeqCst);
+        }
+    }
+
+    /// Whether calls fail at once: one has timed out and still runs, or after [`end`](Self::end).
     #[must_use]
     pub fn is_blocked(&self) -> bool {
-        let shared = self.0.as_ref();
-        shared.is_some_and(|shared| shared.late_calls.load(Ordering::SeqCst) > 0)
+        self.0.as_ref().is_some_and(|shared| {
+            shared.late_calls.load(Ordering::SeqCst) > 0 || shared.is_ended.load(Ordering::SeqCst)
+        })
     }
 
     /// As [`call`](Self::call), for a value with open files, which never leaves the thread.

@@ -201,18 +201,19 @@ impl AreaResults {
     fn add_faults(&mut self, owner: &Owner, faults: &[GatewayFault]) {
         for fault in faults {
             let problem = problem_of(vec![fault.clone()]);
-            let is_of_firewall = FIREWALL_REASONS.contains(&fault.reason.as_str());
-            if is_of_firewall {
-                self.add(Area::Firewalls, owner, problem.clone());
+            let reason = fault.reason.as_str();
+            let own_area = match reason {
+                routes::ADOPTION_FAILED => Some(Area::Ledgers),
+                routes::ARCHIVE_COPY_FAILING => Some(Area::Backups),
+                _ => FIREWALL_REASONS
+                    .contains(&reason)
+                    .then_some(Area::Firewalls),
+            };
+            if let Some(area) = own_area {
+                self.add(area, owner, problem.clone());
             }
 
-            let is_of_adoption = fault.reason == routes::ADOPTION_FAILED;
-            if is_of_adoption {
-                self.add(Area::Ledgers, owner, problem.clone());
-            }
-
-            let has_own_area =
-                is_of_firewall || is_of_adoption || fault.reason == routes::LEDGER_DIVERGED;
+            let has_own_area = own_area.is_some() || reason == routes::LEDGER_DIVERGED;
             if has_own_area && fault.effect == "at_risk" {
                 self.confirmed.insert(Area::Gateways);
             } else {

@@ -51,6 +51,12 @@ impl Share {
         )
     }
 
+    /// As [`mount`](Self::mount), but it refuses to change a mode, as an SMB share may.
+    #[must_use]
+    pub fn mount_with_fixed_modes(medium: &Path, path: &Path) -> Self {
+        Self::mount_with(medium, path, &["--chmod-deny"])
+    }
+
     fn mount_with(medium: &Path, path: &Path, options: &[&str]) -> Self {
         let device = || fs::metadata(path).expect("a mount point").dev();
         fs::create_dir_all(path).expect("a mount point");

@@ -3,9 +3,9 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
-use archive::reader::{LEDGER, S3Store};
+use archive::reader::LEDGER;
 use gateway_proxy::admission::SavedStateFile;
-use gateway_proxy::config::file::{ArchiveMode, ArchiveStore, ConfigFile, Role};
+use gateway_proxy::config::file::{ArchiveMode, ConfigFile, Role};
 use gateway_proxy::config::{
     AddressKind, Config, ConfigDiff, LoadedConfig, RoleConfig, SavedRoutes,
 };
@@ -15,9 +15,10 @@ use rustix::thread::CapabilitySet;
 
 use super::hanging::hangs;
 use super::service::{Service, UsedPaths};
-use super::{mistyped_devices, shorter_retention, stores, tls};
+use super::{archive_store, mistyped_devices, shorter_retention, stores, tls};
 use crate::gateway_socket::Running;
 use crate::host::checks::{self, Process};
+use crate::host::nft_version;
 use crate::report::Report;
 
 /// Checks the settings, and everything they name. Binds each port and writes to the archive's
@@ -54,6 +55,11 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         Role::Core => servers(&mut report, &written),
     }
     tls::report(&mut report, &written);
+    if written.inline.is_some()
+        && let Some(problem) = nft_version::problem()
+    {
+        report.fail("inline", problem, nft_version::REMEDY);
+    }
     if let Ok(config) = Config::load(path) {
         stores::report(&mut report, &gateway_proxy::stores::state(&config));
         if let Some(archive) = gateway_proxy::stores::archive(&config) {
@@ -105,6 +111,9 @@ fn list_archive_paths(paths: &mut UsedPaths, written: &ConfigFile) {
     for store in archive.store.iter().chain(adopted_stores) {
         for path in store.ca.iter().chain(&store.credentials) {
             paths.reads("archive.store", path);
+        }
+        if let Some(folder) = store.folder.as_ref().filter(|it| !hangs(it) && it.exists()) {
+            paths.writes("archive.store.folder", folder);
         }
     }
 }
@@ -321,7 +330,7 @@ fn servers(report: &mut Report, written: &ConfigFile) {
             checks::folder(report, "archive.dir", &archive.dir);
         }
         if let Some(store) = &archive.store {
-            try_store(report, store);
+            archive_store::report(report, store, &archive.dir);
         }
     }
 }
@@ -369,30 +378,6 @@ fn cluster_routes(report: &mut Report, config: &Config) {
             let finding = format!("{} do not fit these settings", refusals.len());
             report.warn(subject, finding, sys::terminal::visible_value(first));
         }
-    }
-}
-
-/// Writes a small file to the archive's store and removes it.
-fn try_store(report: &mut Report, written: &ArchiveStore) {
-    let subject = "archive.store";
-    let tried = match S3Store::new(written.settings()).and_then(|store| store.trial()) {
-        Ok(tried) => tried,
-        Err(error) => return report.error(subject, &error),
-    };
-    let url = &written.url;
-    report.ok(subject, format!("{url} can be written"));
-    if tried.replaces {
-        let finding = format!("{url} overwrites existing files in conditional writes");
-        let remedy = "the store ignores If-None-Match, so that two archives in one place are \
-                      noticed late: give each core a url of its own";
-        report.warn(subject, finding, remedy);
-    }
-    if tried.keeps_versions {
-        let finding = format!("{url} keeps versions of what is removed, or does not list them");
-        let remedy = "what expires here is hidden there, and removed once the store permits \
-                      that: let the bucket's retention end with that of the archive, and permit \
-                      s3:ListBucketVersions and s3:DeleteObjectVersion";
-        report.warn(subject, finding, remedy);
     }
 }
 

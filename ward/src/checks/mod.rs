@@ -1,6 +1,7 @@
 //! Checks of settings files and of running processes, for `--check` and `ward doctor`. They change
 //! nothing.
 
+mod archive_store;
 pub(crate) mod client;
 pub(crate) mod collector;
 pub(crate) mod exposure;

@@ -5,7 +5,9 @@ use clap::Args;
 use common::text::series;
 use kms_client::Client;
 use kms_client::model::{Administrator, OperatorKey, SecurityReview, SecurityWarning};
-use kms_server::policy::hardening::{POLICY_ID, RULES, SOLE_POLICY_ID, SOLE_RULES};
+use kms_server::policy::hardening::{
+    FINGERPRINT_RULE, POLICY_ID, RULES, SOLE_POLICY_ID, SOLE_RULES,
+};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -27,6 +29,10 @@ pub(crate) struct HardenArguments {
     /// Only show the rules. Fails if an administrator would have no approver.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
+    /// Also refuse to make anybody an administrator or security operator whose key no approver has
+    /// confirmed. Without this, one person can get two identities.
+    #[arg(long, conflicts_with = "sole_administrator")]
+    require_fingerprints: bool,
     /// For a site with one administrator and a spare identity: apply only the rules that need no
     /// second person, and accept the risk that remains.
     #[arg(long)]
@@ -44,7 +50,7 @@ pub(crate) async fn run(global: &GlobalOptions, arguments: HardenArguments) -> R
 async fn for_team(global: &GlobalOptions, arguments: HardenArguments) -> Result<(), Failure> {
     let client = client(global)?;
     let format = global.format();
-    let plan = View::read(&client).await?;
+    let plan = View::read(&client, arguments.require_fingerprints).await?;
     let is_stored = plan.in_force || plan.replaces;
     let can_confirm = format == Format::Text && is_at_terminal();
     if plan.in_force || arguments.dry_run || !(arguments.yes || can_confirm) {
@@ -53,7 +59,13 @@ async fn for_team(global: &GlobalOptions, arguments: HardenArguments) -> Result<
             check_approvers(&plan.administrators, is_stored)?;
         }
         if !plan.in_force {
-            print_note("Nothing is changed. `ward harden --yes` applies the rules.");
+            let option = arguments
+                .require_fingerprints
+                .then_some(" --require-fingerprints");
+            let command = format!("ward harden{} --yes", option.unwrap_or_default());
+            print_note(format_args!(
+                "Nothing is changed. `{command}` applies the rules."
+            ));
         }
         return Ok(());
     }
@@ -69,11 +81,12 @@ async fn for_team(global: &GlobalOptions, arguments: HardenArguments) -> Result<
         ));
     }
 
-    let stored = new_policy::put_text(global, &client, POLICY_ID, RULES, None).await;
+    let stored = new_policy::put_text(global, &client, POLICY_ID, &plan.policy, None).await;
     stored.map_err(with_unknown_outcome)?;
 
     let advice = "the rules were stored: run `ward harden` again to check them";
-    let result = View::read(&client).await.map_err(|it| it.and(advice))?;
+    let result = View::read(&client, arguments.require_fingerprints).await;
+    let result = result.map_err(|it| it.and(advice))?;
     if !result.in_force {
         let sentence = "the stored policy is not these rules: see `ward policy show harden`";
         return Err(Failure::new(Reason::CONFLICT, sentence));
@@ -190,6 +203,8 @@ fn lockout(id: &str, approvers: &[String], end_ms: impl Fn(&str) -> Option<u64>)
 
 #[derive(Serialize)]
 struct View {
+    #[serde(skip)]
+    policy: String,
     /// Whether exactly these rules are stored, without an end.
     in_force: bool,
     /// Whether applying them replaces another text under their id.
@@ -213,14 +228,23 @@ struct Rule {
 }
 
 impl View {
-    async fn read(client: &Client) -> Result<Self, Failure> {
+    /// A stored rule on fingerprints stays, also where the option is left out.
+    async fn read(client: &Client, requires_fingerprints: bool) -> Result<Self, Failure> {
         let policies = client.list_policies().await?;
         let stored = if policies.iter().any(|it| it.id == POLICY_ID) {
             Some(client.describe_policy(POLICY_ID).await?)
         } else {
             None
         };
-        let in_force = (stored.as_ref()).is_some_and(|it| it.text == RULES && it.ends_ms.is_none());
+        let has_rule = (stored.as_ref()).is_some_and(|it| it.text.contains("without_fingerprint"));
+        let policy = if requires_fingerprints || has_rule {
+            format!("{RULES}\n{FINGERPRINT_RULE}")
+        } else {
+            RULES.to_owned()
+        };
+        let in_force =
+            (stored.as_ref()).is_some_and(|it| it.text == policy && it.ends_ms.is_none());
+
         let SecurityReview {
             warnings,
             administrators,
@@ -240,7 +264,8 @@ impl View {
         Ok(Self {
             in_force,
             replaces: stored.is_some() && !in_force,
-            rules: RULES.split("\n\n").map(Rule::read).collect(),
+            rules: policy.split("\n\n").map(Rule::read).collect(),
+            policy,
             administrators,
             approver_ends,
             open_invitations,
@@ -384,7 +409,7 @@ mod tests {
     #[test]
     fn every_rule_has_its_demand_and_its_cost() {
         let all = RULES.split("\n\n").chain(SOLE_RULES.split("\n\n"));
-        for rule in all.map(Rule::read) {
+        for rule in all.chain([FINGERPRINT_RULE]).map(Rule::read) {
             assert!(rule.cedar.starts_with("@id("), "{}", rule.cedar);
             assert!(rule.demands.ends_with('.') && rule.cost.ends_with('.'));
         }

@@ -402,11 +402,13 @@ impl Verb {
         if matches!(self, Self::Demo(_)) {
             return true;
         }
+        if let Self::Console(arguments) = self {
+            return arguments.serves();
+        }
         matches!(
             self,
             Self::Up(_)
                 | Self::Agent(_)
-                | Self::Console(_)
                 | Self::Segment(SegmentVerb::Follow(_))
                 | Self::Node(ServeOrManage::Serve(_))
                 | Self::Gateway(ServeOrManage::Serve(_))

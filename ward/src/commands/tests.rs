@@ -141,6 +141,19 @@ fn wrong_usage_exits_with_2() {
 }
 
 #[test]
+fn a_change_of_seals_takes_yes_at_its_end() {
+    for line in [
+        "ward seal rotate file --yes",
+        "ward seal remove file:0 --yes",
+    ] {
+        let Verb::Seal(arguments) = parse(line).unwrap().verb else {
+            panic!("not seal");
+        };
+        assert_eq!(arguments.conflict(), None, "{line}");
+    }
+}
+
+#[test]
 fn wrong_usage_of_backups_and_seals_exits_with_2() {
     for line in [
         "ward init --out d --host h --shares",

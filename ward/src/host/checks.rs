@@ -30,7 +30,8 @@ pub(crate) fn folder(report: &mut Report, subject: &str, dir: &Path) -> bool {
     );
     if owner.is_err() {
         let finding = format!("{shown} cannot be written by this user");
-        let remedy = format!("give it to the user who runs the service: chown -hR USER {shown}");
+        let remedy =
+            format!("give it to the user who runs the service, usually: chown -hR ward: {shown}");
         report.fail(subject, finding, remedy);
     } else if mode & 0o077 != 0 {
         let finding = format!("{shown} has mode {mode:o}");

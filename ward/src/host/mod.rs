@@ -16,6 +16,7 @@ pub(crate) mod gateway_file;
 mod home;
 mod interfaces;
 pub(crate) mod join_node;
+pub(crate) mod nft_version;
 pub(crate) mod node_file;
 pub(crate) mod settings_kind;
 

@@ -40,6 +40,7 @@ pub(crate) async fn serve_with_addresses(
 pub(crate) fn print_url(format: Format, console: &Console) -> Result<String, Failure> {
     let address = Address {
         url: console.new_url()?,
+        self_signed_sha256: console.self_signed_sha256().map(hex::encode),
     };
     output::print(format, &address)?;
     Ok(address.url)
@@ -51,10 +52,16 @@ pub(crate) const BROWSER: &str = "xdg-open";
 #[derive(Serialize)]
 struct Address {
     url: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    self_signed_sha256: Option<String>,
 }
 
 impl Output for Address {
     fn text(&self) -> String {
-        format!("{}\n", self.url)
+        let mut text = format!("{}\n", self.url);
+        if let Some(sha256) = &self.self_signed_sha256 {
+            text += &format!("self-signed certificate, SHA-256 fingerprint {sha256}\n");
+        }
+        text
     }
 }

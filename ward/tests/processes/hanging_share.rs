@@ -146,6 +146,66 @@ fn the_successor_of_a_killed_core_serves_while_its_archive_hangs() {
     assert_eq!(json_of(&stack, "archive verify")["sound"], true);
 }
 
+#[test]
+#[ignore = "ci: needs root"]
+fn a_core_archives_on_a_share_whose_modes_are_fixed() {
+    let server = Server::hl7();
+    let Some((mut stack, _share, device)) = core_on_share(&server, Share::mount_with_fixed_modes)
+    else {
+        return;
+    };
+    stack.start();
+
+    send_messages(device, &[message(0)]);
+    until_printed(&stack, "archive list", "mon-1");
+    stack.stop();
+    assert!(!stack.dir().join("core/archive-spool").exists());
+}
+
+#[test]
+#[ignore = "ci: needs root"]
+fn a_copy_that_hangs_delays_no_device_and_no_restart_and_catches_up() {
+    let server = Server::hl7();
+    let device = free_address();
+    let route = format!("mon-1:hl7@{device}={}", server.address);
+    let mut stack = Stack::up(&["--nodes", "1", "--route", &route, "--collector", "off"]);
+    send_messages(device, &[message(0)]);
+    stack.stop();
+
+    let copy = stack.dir().with_file_name("copy");
+    let Some(share) = share_at(&copy, &copy.with_file_name("nas"), Share::mount_with_flush) else {
+        return;
+    };
+    let config = stack.dir().join("core/gateway.toml");
+    append(
+        &config,
+        &format!("[archive.store]\nfolder = {copy:?}\nreserve_gib = 0"),
+    );
+    let status = format!("gateway status --config {}", config.display());
+
+    share.hang();
+    stack.start();
+    send_messages(device, &[message(1)]);
+    stack.stop();
+    stack.start();
+    send_messages(device, &[message(2)]);
+    assert!(!stack.dir().join("core/archive-spool").exists());
+
+    let fault = "copy does not answer";
+    until_printed(&stack, &status, fault);
+    assert!(printed(&["gateway", "--check"], &config).contains(fault));
+    until_printed(&stack, "cluster status --check", "ARCHIVE_COPY_FAILING");
+
+    share.resume();
+    let listing = format!("--archive-dir {} archive list", copy.display());
+    wait_for("the copy of the closed segments", || {
+        let listed = String::from_utf8(run(&stack, &listing).stdout).unwrap();
+        let faults = json_of(&stack, &status)["faults"].to_string();
+        (listed.matches("to-service").count() == 2 && faults == "[]").then_some(())
+    });
+    until_printed(&stack, "archive register", &copy.display().to_string());
+}
+
 /// Their folders in `/proc`. The first has the table of descriptors with the ports.
 fn threads_of(process: Pid) -> Vec<PathBuf> {
     let threads = fs::read_dir(format!("/proc/{}/task", process.as_raw_nonzero())).unwrap();

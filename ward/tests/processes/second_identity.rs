@@ -34,6 +34,47 @@ fn no_command_gets_one_administrator_a_second_identity() {
 
 #[test]
 #[ignore = "ci: real processes"]
+fn with_required_fingerprints_no_unconfirmed_key_comes_to_approve() {
+    let site = Site(Stack::up(&["--nodes", "1"]));
+    for (id, role) in [
+        ("alice", "administrator"),
+        ("bob", "administrator"),
+        ("vera", "viewer"),
+    ] {
+        let token = site.json("operator", &format!("token add {id} --role {role}"));
+        assert_prints(site.enroll(&token, id), &[id]);
+    }
+    site.json("alice", "identity revoke operator:operator --yes");
+    site.json("alice", "harden --require-fingerprints --yes");
+
+    // Without the option, the command neither removes the rule nor asks to.
+    assert_eq!(site.json("alice", "harden --yes")["in_force"], true);
+    for line in [
+        "token add dave --role administrator",
+        "token add dave --role security",
+        "token add dave --role operator --as viewer --as security",
+        "token add bob --role administrator",
+        "identity edit operator:vera --roles security",
+    ] {
+        assert_refused(&site.run("alice", line), "DENIED", "--fingerprint");
+    }
+
+    site.request("token add walt --role viewer");
+    site.request("identity edit operator:vera --roles clinical-engineer");
+
+    let dave = site.prepare("dave");
+    let invitation = format!("token add dave --role viewer --fingerprint {dave}");
+    let id = site.request(&invitation);
+    site.json("bob", &format!("approve {id} --yes --fingerprint {dave}"));
+    assert_prints(
+        site.enroll(&site.json("alice", &invitation), "dave"),
+        &["dave"],
+    );
+    site.request("identity edit operator:dave --roles administrator");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
 fn a_sole_administrator_accepts_the_risk_and_replaces_a_lost_key_with_the_spare() {
     let site = Site(Stack::up(&["--nodes", "1"]));
     let accept = "harden --sole-administrator --yes";

@@ -67,6 +67,7 @@ const REASONS = {
   ARCHIVE_MISSING: "its archive is missing, so messages wait on its own disk",
   ARCHIVE_DAMAGED: "its archive has lost files",
   ADOPTION_FAILED: "it cannot adopt a former archive",
+  ARCHIVE_COPY_FAILING: "the copy of its archive is not up to date",
   LEDGER_DIVERGED: "its archive differs from what the cluster has recorded",
   CLOCK_WRONG: "its clock differs from the cluster's, so archived messages get wrong times",
   STATE_MISSING: "its state folder is not the one that it used before",

@@ -34,8 +34,14 @@ async function completeLogin(parameters) {
   store("key", (await post("callback", parameters)).key);
 }
 
-async function logIn() {
+/** @param {HTMLElement} button */
+async function logIn(button) {
   const { url } = await post("login");
+  if (url === null) {
+    const command = h("code", {}, `ward console link ${location.origin}`);
+    button.replaceWith(h("p", {}, "Run ", command, " with your identity, and open that link."));
+    return;
+  }
   store("return-to", location.hash);
   location.assign(url);
 }
@@ -47,8 +53,9 @@ async function logIn() {
 export function entrance(error) {
   const problem = h("p", { role: "alert" }, sentence(error.message));
   const section = h("section", { class: "card entrance" }, h("h1", {}, "Ward console"), problem);
+  const button = h("button", { class: "primary", "data-action": "log-in" }, "Log in");
   if (location.protocol === "https:") {
-    section.append(h("button", { class: "primary", "data-action": "log-in" }, "Log in"));
+    section.append(button);
   } else if (error.reason === NO_SESSION) {
     const command = h("code", {}, "ward console");
     section.append(h("p", {}, "Press Enter where ", command, " runs, and open the new address."));
@@ -56,7 +63,7 @@ export function entrance(error) {
     section.append(h("button", { "data-action": "reload" }, "Try again"));
   }
   onAction(section, {
-    "log-in": () => logIn().catch((it) => (problem.textContent = sentence(it.message))),
+    "log-in": () => logIn(button).catch((it) => (problem.textContent = sentence(it.message))),
     reload: () => location.reload(),
   });
   return section;

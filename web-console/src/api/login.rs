@@ -1,4 +1,5 @@
-//! Starts and ends sessions: by the printed token on loopback, by the provider on the network.
+//! Starts and ends sessions: by the printed token on loopback, by a link or the provider on the
+//! network.
 
 use std::sync::Arc;
 
@@ -7,10 +8,11 @@ use common::reason::Reason;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::actor::Login;
 use crate::exchange::{self, Request, Response};
-use crate::limits::PRIVILEGES_INTERVAL;
+use crate::limits::{LINK_PAUSE, PRIVILEGES_INTERVAL};
 use crate::secret::SecretHash;
-use crate::session::{Credentials, Session};
+use crate::session::{Credentials, Person, Session};
 use crate::site::Cookie;
 use crate::state::State;
 
@@ -19,16 +21,46 @@ struct TokenRequest {
     token: String,
 }
 
-pub(super) fn exchange_token(state: &State, request: &Request) -> Result<Response, Error> {
+pub(super) async fn exchange_token(
+    state: &Arc<State>,
+    request: &Request,
+) -> Result<Response, Error> {
     let TokenRequest { token } = request.json()?;
-    if state.oidc.is_some() || !state.sessions.redeem_token(&token) {
+    if state.accepts_links() {
+        return use_link(state, &token).await;
+    }
+    if state.is_on_network() {
+        let message = "this console accepts no links; log in with your account";
+        return Err(Error::new(Reason::TokenInvalid, message));
+    }
+
+    if !state.sessions.redeem_token(&token) {
         let message = "this address is wrong, was used already, or is older than 10 minutes";
         return Err(Error::new(Reason::TokenInvalid, message));
     }
     started(state, &state.sessions.start(None, None)?.1)
 }
 
-/// Returns the address at which to log in; on loopback there is none.
+async fn use_link(state: &Arc<State>, secret: &str) -> Result<Response, Error> {
+    let turn = state.link_turn.lock().await;
+    let issued = Box::pin(state.client.use_console_link(secret)).await;
+    if issued.is_err() {
+        tokio::time::sleep(LINK_PAUSE).await;
+    }
+    drop(turn);
+
+    let issued = issued?;
+    let person = Person {
+        subject: format!("operator:{}", issued.operator),
+        account: String::new(),
+        directory_id: None,
+        name: issued.operator.clone(),
+    };
+    let login = Box::pin(Login::open(issued)).await?;
+    admit(state, person, Some(login)).await
+}
+
+/// Returns the address at which to log in; without a provider there is none.
 pub(super) fn begin(state: &State, request: &Request) -> Result<Response, Error> {
     let Some(oidc) = &state.oidc else {
         return exchange::json(&json!({"url": null}));
@@ -55,9 +87,24 @@ pub(super) async fn complete(state: &Arc<State>, request: &Request) -> Result<Re
             tracing::warn!(reason = %error.reason(), "login refused: {error}");
         }
     })?;
+
+    let mut response = admit(state, person, login).await?;
+    for cookie in [Cookie::Login, Cookie::LoggedOut] {
+        response = exchange::with_cookie(response, &state.site.set_cookie(cookie, ""));
+    }
+    Ok(response)
+}
+
+/// Starts the session of somebody who is authenticated, once the audit log has that.
+async fn admit(
+    state: &Arc<State>,
+    person: Person,
+    login: Option<Login>,
+) -> Result<Response, Error> {
     state.privileges.check().await?;
     super::page::write_record(state, &person, None).await?;
     tracing::info!(subject = ?person.subject, account = ?person.account, "logged in");
+
     let (session, credentials) = state.sessions.start(Some(person), login)?;
     session.set_recorded(None);
     if session.login.is_some() {
@@ -67,11 +114,7 @@ pub(super) async fn complete(state: &Arc<State>, request: &Request) -> Result<Re
             supervise(Arc::clone(state), session),
         ));
     }
-    let mut response = started(state, &credentials)?;
-    for cookie in [Cookie::Login, Cookie::LoggedOut] {
-        response = exchange::with_cookie(response, &state.site.set_cookie(cookie, ""));
-    }
-    Ok(response)
+    started(state, &credentials)
 }
 
 /// Ends the session when the cluster refuses its certificate, and the certificate when the session
@@ -92,7 +135,11 @@ async fn supervise(state: Arc<State>, session: Arc<Session>) {
         ];
         let checked = actor.privileges.check().await;
         if checked.is_err_and(|error| refusals.contains(&error.reason())) {
-            let reason = if is_expired() { EXPIRED } else { REFUSED };
+            let reason = match (is_expired(), state.accepts_links()) {
+                (true, _) => EXPIRED,
+                (false, true) => LINK_REVOKED,
+                (false, false) => REFUSED,
+            };
             state.sessions.end_because(&session, reason);
             return;
         }
@@ -130,9 +177,10 @@ pub(super) fn end(state: &State, session: &Session) -> Result<Response, Error> {
 /// The answer to a request with this session key, or without one.
 pub(super) fn no_session(state: &State, key: Option<&str>) -> Error {
     let reason = key.and_then(|key| state.sessions.reason_of_end(key));
-    let message = match state.oidc {
-        Some(_) => reason.unwrap_or("you are not logged in"),
-        None => "this browser has no session, or it has ended",
+    let message = if state.is_on_network() {
+        reason.unwrap_or("you are not logged in")
+    } else {
+        "this browser has no session, or it has ended"
     };
     Error::new(Reason::TokenInvalid, message)
 }
@@ -145,6 +193,9 @@ fn started(state: &State, credentials: &Credentials) -> Result<Response, Error> 
 }
 
 const EXPIRED: &str = "your session has reached its time limit; log in again";
+
+const LINK_REVOKED: &str = "the cluster has ended your session: your links were revoked, or your key \
+    has ended or was replaced";
 
 /// The cluster does not record which change has ended a session.
 const REFUSED: &str = "the cluster has ended your session, usually because an administrator has \

@@ -41,21 +41,21 @@ use crate::state::State;
 pub(crate) async fn respond(state: &Arc<State>, request: &Request) -> Result<Response, Error> {
     let route = (request.head.method.as_str(), request.head.uri.path());
     match route {
-        ("POST", "/api/token") => return login::exchange_token(state, request),
+        ("POST", "/api/token") => return Box::pin(login::exchange_token(state, request)).await,
         ("POST", "/api/login") => return login::begin(state, request),
         ("POST", "/api/callback") => return Box::pin(login::complete(state, request)).await,
         _ => {}
     }
     let session = find_session(state, &request.head.headers);
     let session = session.ok_or_else(|| login::no_session(state, key_of(&request.head.headers)))?;
-    if state.oidc.is_none() && state.privileges.is_read_only() {
+    if !state.is_on_network() && state.privileges.is_read_only() {
         // A screen on a wall stays on.
         state.sessions.extend(&session);
     }
     match route {
         ("GET", _) => erased(read(state, &session, request)).await,
         ("POST", "/api/logout") => login::end(state, &session),
-        ("POST", _) if state.oidc.is_some() && session.login.is_none() => {
+        ("POST", _) if state.is_on_network() && session.login.is_none() => {
             let message = "this console only reads; make changes with the tool";
             Err(Error::new(Reason::Denied, message))
         }

@@ -1,15 +1,11 @@
 //! Exchanges a person's ID token at the cluster for a certificate of their own.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use common::error::Error;
 use kms_client::Client;
 use kms_client::login::{LoginKey, LoginKind, ProviderInfo, nonce};
 use kms_client::login_nodes::LoginNodes;
 
-use crate::actor::{Actor, Login};
-use crate::privileges::Privileges;
+use crate::actor::Login;
 
 /// A cluster that accepts the ID tokens of this console.
 pub(super) struct PersonalLogins {
@@ -47,15 +43,6 @@ impl PersonalLogins {
 
     pub(super) async fn log_in(&self, id_token: &str, key: &LoginKey) -> Result<Login, Error> {
         let nodes = LoginNodes::of_cluster(&self.client).await?;
-        let login = nodes.log_in(id_token, key, LoginKind::Console).await?;
-        let client = login.client()?;
-        let privileges = Arc::new(Privileges::personal(client.clone()));
-        privileges.check().await?;
-        let left_ms = login.ends_ms.saturating_sub(sys::clock::wall_ms());
-        Ok(Login {
-            actor: Actor { client, privileges },
-            roles: login.roles,
-            lifetime: Duration::from_millis(left_ms),
-        })
+        Login::open(nodes.log_in(id_token, key, LoginKind::Console).await?).await
     }
 }

@@ -28,7 +28,8 @@ pub(super) async fn respond(
     for (name, value) in HEADERS {
         headers.insert(name, HeaderValue::from_static(value));
     }
-    if state.site.is_https() {
+    // With this header, a browser would not let people accept the next self-signed certificate.
+    if state.site.is_https() && state.self_signed_sha256.is_none() {
         let year = HeaderValue::from_static("max-age=31536000");
         headers.insert("strict-transport-security", year);
     }

@@ -2,6 +2,7 @@
 
 mod assets;
 mod dispatch;
+pub(crate) mod self_signed;
 mod tls;
 
 use std::convert::Infallible;

@@ -1,4 +1,4 @@
-//! The hospital's TLS certificate, which is read again while the console runs.
+//! The console's TLS certificate, which is read again while the console runs.
 
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};

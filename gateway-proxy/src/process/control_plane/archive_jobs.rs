@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use archive::maintenance::retention::{ClockCheck, RetentionClock};
 use archive::maintenance::{RunningJob, anchor, clock, register, retention, rewrap, upload};
-use archive::reader::S3Store;
 use archive::writer::{ArchiveWriter, SegmentFolder, WriterConfig};
 use kms_client::Client;
 use sys::process_table::InProcessTable;
@@ -66,11 +65,11 @@ impl JobContext {
         }
 
         if let Some(settings) = settings.upload.clone() {
-            let store = S3Store::new(settings.store.clone()).map_err(io::Error::other)?;
+            let store = upload::open(settings.store.clone())?;
             jobs.push(upload::start(
                 segments,
                 settings,
-                Arc::new(store),
+                store,
                 self.clock_check(),
             )?);
         }

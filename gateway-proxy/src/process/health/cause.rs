@@ -31,6 +31,7 @@ pub(super) enum Cause {
     ClockWrong,
     /// A folder of `[[archive.adopt]]` is missing, or the cluster refuses it.
     AdoptionFailed,
+    CopyFailing,
     StateMissing,
     StateNotSaved,
     /// The saved routes or orders cannot be read, and the KMS has not replaced them.
@@ -47,7 +48,7 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    pub(super) const ALL: [Self; 38] = [
+    pub(super) const ALL: [Self; 39] = [
         Self::BetterPartner,
         Self::NoSpare,
         Self::UnguardedServer,
@@ -56,6 +57,7 @@ impl Cause {
         Self::LedgerDiverged,
         Self::ClockWrong,
         Self::AdoptionFailed,
+        Self::CopyFailing,
         Self::StateMissing,
         Self::StateNotSaved,
         Self::StateUnreadable,
@@ -124,6 +126,7 @@ impl Cause {
             | Self::LedgerDiverged
             | Self::ClockWrong
             | Self::AdoptionFailed
+            | Self::CopyFailing
             | Self::StateMissing
             | Self::StateNotSaved
             | Self::StaleAddress => AT_RISK,
@@ -150,6 +153,7 @@ impl Cause {
             Self::LedgerDiverged => routes::LEDGER_DIVERGED,
             Self::ClockWrong => "CLOCK_WRONG",
             Self::AdoptionFailed => routes::ADOPTION_FAILED,
+            Self::CopyFailing => routes::ARCHIVE_COPY_FAILING,
             Self::StateMissing => "STATE_MISSING",
             Self::StateNotSaved => "STATE_NOT_SAVED",
             Self::StateUnreadable => "STATE_UNREADABLE",
@@ -227,6 +231,7 @@ impl Cause {
             Self::LedgerDiverged => "see `ward archive verify`",
             Self::ClockWrong => "check the time service of this host and of the nodes",
             Self::AdoptionFailed => "a former archive is not adopted; see `ward archive register`",
+            Self::CopyFailing => "the archive's copy is behind; see `ward gateway status`",
             Self::NoRoute(_) => "their routes cannot be applied; `ward route list` says why",
             Self::NoAddress(_) => {
                 "this host no longer has the address that it listens on for them; see `ip address`"

@@ -56,14 +56,19 @@ impl Health {
         let adoption = adoptions.iter().find_map(RegisterCopy::adoption_fault);
         let adoption = adoption.map(|sentence| (Cause::AdoptionFailed, sentence));
 
+        let copy = self.0.archive.load_full().and_then(|it| it.upload_fault());
+        let copy = copy.map(|sentence| (Cause::CopyFailing, sentence));
+
         let state = self.0.state_fault.load_full();
         let state = state.map(|sentence| (Cause::StateMissing, sentence));
 
         let unsaved = self.0.save_failure.load_full();
         let unsaved = unsaved.map(|sentence| (Cause::StateNotSaved, sentence));
-        [archive, damage, ledger, clock, adoption, state, unsaved]
-            .into_iter()
-            .flatten()
+        [
+            archive, damage, ledger, clock, adoption, copy, state, unsaved,
+        ]
+        .into_iter()
+        .flatten()
     }
 }
 

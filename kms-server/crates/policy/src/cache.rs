@@ -157,7 +157,7 @@ fn login_parts(login: Option<&LoginAttributes>, part: &mut impl FnMut(&[u8])) {
     let Some(login) = login else {
         return part(&[]);
     };
-    part(&[u8::from(login.console), u8::from(login.listed)]);
+    part(&[login.console, login.by_link, login.listed].map(u8::from));
     part(&login.authenticated_ms.to_be_bytes());
     part(login.acr.as_bytes());
     part(&(login.amr.len() as u64).to_be_bytes());

@@ -15,7 +15,7 @@ use super::request::{
     PrincipalKind, Request, RequestAttributes, RequestEnvironment, Resource, SpecialCase,
     app_of_key,
 };
-use super::{DenialReason, DeviceRef, LoginAttributes, PolicySet, Principal};
+use super::{Action, DenialReason, DeviceRef, LoginAttributes, PolicySet, Principal};
 
 pub(super) struct CedarRequest {
     pub(super) request: cedar_policy::Request,
@@ -53,7 +53,7 @@ fn principal_entity(principal: &Principal) -> Result<Entity, DenialReason> {
     if let PrincipalKind::Gateway(Some(role)) = principal.kind {
         attributes.insert("role".into(), Expression::new_string(role.name().into()));
     }
-    if let Some(login) = &principal.login {
+    if let Some(login) = principal.login.as_ref().filter(|login| !login.by_link) {
         attributes.insert("login".into(), login_record(login)?);
     }
     let (uid, groups) = principal_and_groups(principal);
@@ -144,7 +144,9 @@ fn context(
     known: &mut Vec<Entity>,
 ) -> Result<Context, DenialReason> {
     let mut pairs = match &request.facts {
-        RequestAttributes::Special(SpecialCase::WithoutRoles) => vec![text("role", "operator")],
+        RequestAttributes::Special(_) if request.action == Action::CreateJoinToken => {
+            vec![text("role", "operator")]
+        }
         RequestAttributes::None | RequestAttributes::Special(_) => Vec::new(),
         RequestAttributes::Invite { role } => vec![text("role", role)],
         RequestAttributes::Document { kind } => vec![text("kind", kind)],

@@ -1,4 +1,4 @@
-//! The limits of a certificate from a login, which no policy can lift (ADR 0081).
+//! The limits of a certificate from a login or link, which no policy can lift (ADR 0081, 0120).
 
 use super::{Action, DenialReason, Request, RequestAttributes};
 
@@ -7,6 +7,8 @@ pub(super) fn denial(request: &Request<'_>) -> Option<DenialReason> {
     let login = request.principal.login.as_ref()?;
     if request.action == Action::RenewCertificate {
         Some(DenialReason::Session)
+    } else if request.action == Action::ApproveRequest && login.by_link {
+        Some(DenialReason::Console)
     } else if request.action == Action::ApproveRequest && !login.listed {
         Some(DenialReason::Unlisted)
     } else if login.console && !is_for_consoles(request) {

@@ -39,6 +39,8 @@ pub struct Principal {
 pub struct LoginAttributes {
     /// Whether a console holds the key.
     pub console: bool,
+    /// Whether the operator's own key has opened the session, by a link. Policies then see no login.
+    pub by_link: bool,
     /// Whether the provider's settings list the subject.
     pub listed: bool,
     pub amr: Vec<String>,
@@ -194,11 +196,25 @@ pub enum SpecialCase {
     Removal,
     /// An application's listing of names below `app/<its id>/`.
     OwnPrefix,
+    /// An invitation or a change of roles that lets a key approve which no approver has confirmed.
+    WithoutFingerprint,
+    /// Such an invitation that also names no roles.
+    WithoutRolesAndFingerprint,
 }
 
 impl SpecialCase {
     /// Each with its action and the name of its attribute.
-    pub(super) const ALL: [(Self, Action, &'static str); 7] = [
+    pub(super) const ALL: [(Self, Action, &'static str); 9] = [
+        (
+            Self::WithoutFingerprint,
+            Action::CreateJoinToken,
+            "without_fingerprint",
+        ),
+        (
+            Self::WithoutFingerprint,
+            Action::SetOperatorRoles,
+            "without_fingerprint",
+        ),
         (Self::WithoutRoles, Action::CreateJoinToken, "without_roles"),
         (Self::ByInviter, Action::ApproveRequest, "by_inviter"),
         (Self::ByLogins, Action::ApproveRequest, "by_logins"),
@@ -209,9 +225,18 @@ impl SpecialCase {
     ];
 
     pub(super) fn includes(self, case: Self) -> bool {
-        self == case
-            || (self == Self::ByInviterAndLogins
-                && matches!(case, Self::ByInviter | Self::ByLogins))
+        let parts = match self {
+            Self::ByInviterAndLogins => [Self::ByInviter, Self::ByLogins],
+            Self::WithoutRolesAndFingerprint => [Self::WithoutRoles, Self::WithoutFingerprint],
+            Self::WithoutRoles
+            | Self::WithoutFingerprint
+            | Self::ByInviter
+            | Self::ByLogins
+            | Self::BySubject
+            | Self::Removal
+            | Self::OwnPrefix => [self; 2],
+        };
+        parts.contains(&case)
     }
 
     /// The attributes of a request that has no others.

@@ -86,7 +86,7 @@ pub use records::keys::{
     Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
 };
 pub use records::logins::{
-    LoginProvider, PersonLink, PersonRecord, ProviderRecord, Session, SessionState,
+    ConsoleLink, LoginProvider, PersonLink, PersonRecord, ProviderRecord, Session, SessionState,
 };
 pub use records::operator_keys::{NEVER, OperatorKey};
 pub use records::outcome::Outcome;

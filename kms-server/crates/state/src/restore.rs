@@ -3,6 +3,7 @@
 use common::offline_allowance::NO_LIMIT_S;
 use common::time::{is_future, is_set};
 
+use crate::commands::console_links;
 use crate::commands::{Command, FirstIdentity, SetTimeBack, secret_expiry};
 use crate::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
@@ -141,6 +142,13 @@ fn withdraw_sessions(index: &mut Index) {
         let id = RecordId::Person(person.operator.clone());
         index.put(id, Some(Record::Person(Box::new(person))));
     }
+
+    let ended = |(operator, links): (&str, _)| {
+        let record = Record::ConsoleLinks(console_links::withdrawn(links));
+        (RecordId::ConsoleLinks(operator.to_owned()), Some(record))
+    };
+    let writes: Vec<_> = index.all_console_links().map(ended).collect();
+    index.put_all(writes);
 }
 
 /// The backup lacks the uses of operators' keys since it was saved. Keys that had ended stay so.

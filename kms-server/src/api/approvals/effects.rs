@@ -43,6 +43,11 @@ pub(super) fn obstacle(call: &RequestContext, request: &ApprovalRecord) -> Optio
         return obstacle_to_completion(call, request);
     }
     let replica = &call.node.replica;
+    if replica.read(|index| index.link_session(own, key).is_some()) {
+        return Some(format!(
+            "{CANNOT_APPROVE}a session from a link approves nothing. Run `ward approve {id}`"
+        ));
+    }
     if replica.read(|index| index.is_invited_by(own, key, requester)) {
         return Some(format!(
             "{CANNOT_APPROVE}its requester, {requester}, has invited or listed you. Another \

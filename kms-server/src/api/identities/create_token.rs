@@ -103,12 +103,12 @@ fn authorize(
     let facts = RequestAttributes::Invite {
         role: role.as_str(),
     };
-    let authorized = if role == Role::Operator && request.operator_roles.is_empty() {
-        let advice = "a policy requires the roles of an invited operator; name them with --as";
-        let special = RequestAttributes::Special(SpecialCase::WithoutRoles);
-        special_case::authorize(call, Action::CreateJoinToken, [special, facts], advice)
-    } else {
-        call.authorize(Action::CreateJoinToken, Resource::Cluster, facts)
+    let authorized = match omission(call, role, request)? {
+        Some((case, advice)) => {
+            let special = RequestAttributes::Special(case);
+            special_case::authorize(call, Action::CreateJoinToken, [special, facts], advice)
+        }
+        None => call.authorize(Action::CreateJoinToken, Resource::Cluster, facts),
     };
     let invitation = Invitation::of(&call.node, role.into(), request)?;
     record.order = invitation.note();
@@ -124,6 +124,40 @@ fn authorize(
         drop(call.authorize_on_cluster(Action::RemoveNode)?);
     }
     Ok(authorized)
+}
+
+/// What an invitation leaves out that a policy may demand, and the advice if one does.
+fn omission(
+    call: &RequestContext,
+    role: Role,
+    request: &CreateJoinTokenRequest,
+) -> Result<Option<(SpecialCase, &'static str)>, ApiError> {
+    if role != Role::Operator {
+        return Ok(None);
+    }
+
+    let named = parse_roles(&request.operator_roles)?;
+    let present = || call.node.replica.read(|it| it.operator_roles(&request.id));
+    let approves = !named.unwrap_or_else(present).approving().is_empty();
+    let lacks_fingerprint = approves && request.key_commitment.is_empty();
+
+    Ok(match (named.is_none(), lacks_fingerprint) {
+        (true, true) => Some((
+            SpecialCase::WithoutRolesAndFingerprint,
+            "a policy requires the roles of an invited operator, or an approver's fingerprint; \
+             name them with --as and --fingerprint",
+        )),
+        (true, false) => Some((
+            SpecialCase::WithoutRoles,
+            "a policy requires the roles of an invited operator; name them with --as",
+        )),
+        (false, true) => Some((
+            SpecialCase::WithoutFingerprint,
+            "a policy requires the fingerprint of whoever may approve; let them run `ward identity \
+             prepare`, and add --fingerprint",
+        )),
+        (false, false) => None,
+    })
 }
 
 /// A member that knows neither the new node nor the newest authority would refuse it as a leader.

@@ -14,8 +14,9 @@ use crate::api::convert::{self, check_id};
 use crate::api::error::ApiError;
 use crate::api::propose::{OnConflict, WriteIntent, execute, propose};
 use crate::api::request::{RequestContext, finish_revocation};
+use crate::api::special_case;
 use crate::ca::lifetime_ms;
-use crate::policy::{Action, PolicySet};
+use crate::policy::{Action, PolicySet, RequestAttributes, SpecialCase};
 use crate::state::commands::{Command, RevokeIdentity, SetOperatorRoles};
 use crate::state::{FORMAT_BINDINGS, IdentityRecord, IdentityState, Index, OperatorRoles, Role};
 
@@ -121,9 +122,8 @@ pub(crate) async fn revoke(
             .node
             .replica
             .read(|index| all_roles(index, &request.id));
-        let approvers = [OperatorRole::Administrator, OperatorRole::Security];
         // Or one stolen identity could remove everybody who might revoke it.
-        if role == Role::Operator && approvers.into_iter().any(|it| roles.contains(it)) {
+        if role == Role::Operator && !roles.approving().is_empty() {
             call.check_approved_like_invitations()?;
         }
         Ok((authorized, command.clone()))
@@ -162,7 +162,14 @@ pub(crate) async fn set_roles(
     record.order = Some(roles_note(roles));
     let command = Command::SetOperatorRoles(SetOperatorRoles { id, roles });
     let made = execute(call, &intent, OnConflict::Refuse, record, |_barrier| {
-        let authorized = call.authorize_on_cluster(action)?;
+        let replica = &call.node.replica;
+        let is_unconfirmed = replica.read(|it| promotes_unconfirmed_key(it, &request.id, roles));
+        let facts = SpecialCase::WithoutFingerprint.attributes_if(is_unconfirmed);
+        let advice = "a policy gives this role only to a key that an approver has confirmed; \
+                      invite the operator again, with the role and --fingerprint";
+
+        let facts = [facts, RequestAttributes::None];
+        let authorized = special_case::authorize(call, action, facts, advice)?;
         call.check_approved_like_invitations()?;
         Ok((authorized, command.clone()))
     })
@@ -170,6 +177,14 @@ pub(crate) async fn set_roles(
     Ok(SetOperatorRolesResponse {
         applied: convert::applied(made.index),
     })
+}
+
+/// Whether a key that no approver has confirmed would get a further role that approves.
+fn promotes_unconfirmed_key(index: &Index, id: &str, roles: OperatorRoles) -> bool {
+    let present = index.operator_roles(id);
+    let gains = roles.approving().iter().any(|role| !present.contains(role));
+    let is_administrator = present.contains(OperatorRole::Administrator);
+    gains && !is_administrator && index.has_key(id) && !index.is_confirmed(id)
 }
 
 /// The roles of a request; none where it names none.

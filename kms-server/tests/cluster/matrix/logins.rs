@@ -31,6 +31,9 @@ pub(super) fn request(method: &str) -> Option<Vec<u8>> {
         | "DescribeLoginProvider"
         | "DeleteLoginProvider"
         | "ListLogins"
+        | "CreateConsoleLink"
+        | "UseConsoleLink"
+        | "RevokeConsoleLinks"
         | "Logout" => Some(Vec::new()),
         _ => None,
     }

@@ -156,8 +156,8 @@ impl ArchiveLocation {
         }
         let Some(store) = moved_to else {
             let message = format!(
-                "{} was moved to its gateway's store: read it from the store, or use a build \
-                 with S3 support",
+                "{} was moved to its gateway's store, or is lost here: read it from the store \
+                 with --archive-dir, which for S3 needs a build with that support",
                 dir.join(name).display()
             );
             return Err(io::Error::other(Error::new(Reason::Storage, message)));

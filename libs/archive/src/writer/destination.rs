@@ -324,6 +324,8 @@ impl Destination {
     }
 
     fn begin_spool(&mut self, writers: &mut SeriesWriters) -> io::Result<()> {
+        let ends = writers.committed_ends();
+
         // What cannot be cut off now is cut off when the archive is back.
         drop(writers.leave_segments());
         writers.for_each(SegmentWriter::abandon_segment);
@@ -332,7 +334,7 @@ impl Destination {
         self.spool.set_truncations(writers.truncations())?;
         unclean_stop::set(&self.spool.dir, sys::clock::wall_ms())?;
         if let Some(name) = &self.maintained {
-            self.spool.set_predecessor(&name.text())?;
+            self.spool.set_predecessor(&name.text(), &ends)?;
         }
 
         self.archive.unlock();
@@ -413,6 +415,7 @@ impl Destination {
         let name = self.archive.lock(id).map_err(unwritable)?;
         if let Some(id) = &name.id
             && self.spool.follows_original_of(id, &name.text())
+            && !self.has_last_commits(&name)?
         {
             return Err(io::Error::other(COPY));
         }
@@ -431,6 +434,13 @@ impl Destination {
         Ok(self.archive.call(segments_in)?.into_iter().collect())
     }
 
+    /// As with [`recover_archive`](Self::recover_archive), the call records its own success.
+    fn has_last_commits(&self, name: &ArchiveName) -> io::Result<bool> {
+        let spool = self.spool.clone();
+        let name = name.text();
+        self.archive.call(move |dir| spool.recognise(dir, &name))
+    }
+
     /// The call records its own success: on a slow share it may never end in time.
     fn recover_archive(&self, spooling: &mut SeriesWriters, name: ArchiveName) -> io::Result<()> {
         let mut settings = self.settings.clone();
@@ -441,7 +451,7 @@ impl Destination {
         let format = self.archive.call(move |_| {
             let until_ms = spool.since_ms().unwrap_or_else(sys::clock::wall_ms);
             let format = record_gaps(&settings, until_ms, on_gap)?;
-            spool.set_predecessor(&name.text())?;
+            spool.set_predecessor(&name.text(), &[])?;
             Ok(format)
         })?;
 
@@ -521,4 +531,5 @@ fn unwritable(error: io::Error) -> io::Error {
 const MOVING: &str = "what was spooled is being moved into the archive: wait for that";
 const COPY: &str = "a copy has replaced the archive, and may lack its last messages: mount the \
     original; if that is lost, run `ward store accept archive --config FILE` on its host";
-const RESTART: &str = "the archive was replaced while the gateway ran: restart the gateway";
+const RESTART: &str =
+    "the archive was replaced or mounted again while the gateway ran: restart the gateway";

@@ -98,7 +98,7 @@ use self::recovery::Recovered;
 use self::segment::OutputFolder;
 use self::taps::ArchiveTaps;
 use self::writers::SeriesWriters;
-use crate::reader::StoreSettings;
+use crate::reader::{S3Store, StoreSettings};
 use crate::tap::TapFactory;
 
 #[derive(Clone, Debug)]
@@ -145,9 +145,34 @@ pub struct Adoption {
 /// Which store has copies of closed segments, and from when on it alone.
 #[derive(Clone, Debug)]
 pub struct UploadSettings {
-    pub store: StoreSettings,
+    pub store: StoreLocation,
     /// How long a segment also stays here; `None` until it expires.
     pub local_retention: Option<Duration>,
+}
+
+#[derive(Clone, Debug)]
+pub enum StoreLocation {
+    S3(StoreSettings),
+    Folder(FolderSettings),
+}
+
+/// A folder on a share. It never has the only copy of a segment.
+#[derive(Clone, Debug)]
+pub struct FolderSettings {
+    pub dir: PathBuf,
+    /// The space that stays free for others, such as the backups of keys; `None` for the default.
+    pub reserve_bytes: Option<u64>,
+}
+
+impl StoreLocation {
+    /// As the register and the records of uploads name it. `None` for a malformed URL.
+    #[must_use]
+    pub fn name(&self) -> Option<String> {
+        match self {
+            Self::S3(settings) => Some(S3Store::new(settings.clone()).ok()?.to_string()),
+            Self::Folder(settings) => Some(settings.dir.display().to_string()),
+        }
+    }
 }
 
 impl WriterConfig {

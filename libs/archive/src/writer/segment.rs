@@ -140,6 +140,12 @@ impl SegmentWriter {
         }
     }
 
+    /// Where the last commit of the open or abandoned segment ends.
+    pub(super) fn committed_end(&self) -> Option<PendingTruncation> {
+        let open = self.segment.as_ref().map(|segment| segment.truncation());
+        open.or(self.truncation)
+    }
+
     pub(super) fn truncation(&self) -> Option<PendingTruncation> {
         self.truncation
     }

@@ -23,7 +23,7 @@ use super::destination::Destination;
 use super::open_segments::{OpenSegments, SharedOpenSegments};
 use super::queue::{QueueSender, SegmentRequest};
 use super::{Adoption, RegisterCopy, WriterConfig};
-use crate::reader::{S3Store, has_segment, segments_in};
+use crate::reader::{has_segment, segments_in};
 
 /// The segments of a running archive.
 #[derive(Clone)]
@@ -58,6 +58,8 @@ pub struct SegmentFolder {
     register: RegisterCopy,
     adoption: Option<Adoption>,
     store_url: Option<String>,
+    /// The upload job's error, until it has passed over all segments without one.
+    upload_fault: Arc<ArcSwapOption<String>>,
 }
 
 impl SegmentFolder {
@@ -67,8 +69,6 @@ impl SegmentFolder {
         queue: &Arc<QueueSender>,
         backpressure: &Arc<Backpressure>,
     ) -> Self {
-        let upload = settings.upload.as_ref();
-        let store = upload.and_then(|it| S3Store::new(it.store.clone()).ok());
         Self {
             dir: settings.dir.clone(),
             open: destination.open.clone(),
@@ -90,7 +90,8 @@ impl SegmentFolder {
             backpressure: backpressure.clone(),
             register: settings.register.clone(),
             adoption: settings.adoption,
-            store_url: store.map(|it| it.to_string()),
+            store_url: settings.upload.as_ref().and_then(|it| it.store.name()),
+            upload_fault: Arc::default(),
         }
     }
 
@@ -113,6 +114,16 @@ impl SegmentFolder {
     /// The store of the settings, as the records of uploads name it.
     pub(crate) fn store_url(&self) -> Option<&str> {
         self.store_url.as_deref()
+    }
+
+    /// Why closed segments do not reach the store, with what to do.
+    #[must_use]
+    pub fn upload_fault(&self) -> Option<Arc<String>> {
+        self.upload_fault.load_full()
+    }
+
+    pub(crate) fn set_upload_fault(&self, sentence: Option<String>) {
+        self.upload_fault.store(sentence.map(Arc::new));
     }
 
     /// Why the folder is not written as the gateway's archive, with what to do. It does not block.

@@ -44,8 +44,30 @@ impl Spool {
     }
 
     /// Records that the archive with this name needs no recovery before the spool's segments: it
-    /// has no open flows, or they continue here.
-    pub(super) fn set_predecessor(&self, name: &str) -> io::Result<()> {
+    /// has no open flows, or they continue here. Its segments that are not closed have these `ends`.
+    pub(super) fn set_predecessor(&self, name: &str, ends: &[PendingTruncation]) -> io::Result<()> {
+        let lines: String = ends.iter().map(PendingTruncation::line).collect();
+        sys::file::write_atomic(&self.dir.join(ENDS), lines.as_bytes(), 0o600)?;
+        self.rename_predecessor(name)
+    }
+
+    /// Takes `archive` for the predecessor if it has all its last commits, and returns whether it
+    /// does. On some SMB mounts, the same folder gets another name each time it is mounted.
+    pub(super) fn recognise(&self, archive: &Path, name: &str) -> io::Result<bool> {
+        let Some(lines) = unless_absent(fs::read_to_string(self.dir.join(ENDS)))? else {
+            return Ok(false);
+        };
+
+        for line in lines.lines() {
+            let end = PendingTruncation::parse(line);
+            if !end.map_or(Ok(false), |end| end.is_complete_in(archive))? {
+                return Ok(false);
+            }
+        }
+        self.rename_predecessor(name).map(|()| true)
+    }
+
+    fn rename_predecessor(&self, name: &str) -> io::Result<()> {
         sys::file::write_atomic(&self.dir.join(PREDECESSOR), name.as_bytes(), 0o600)
     }
 
@@ -204,5 +226,6 @@ fn copy(from: &Path, dir: &Path, name: &str) -> io::Result<()> {
 }
 
 const ACCEPTED: &str = "accepted";
+const ENDS: &str = "ends";
 const PREDECESSOR: &str = "predecessor";
 const TRUNCATIONS: &str = "truncations";

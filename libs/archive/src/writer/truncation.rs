@@ -6,10 +6,11 @@ use std::io;
 use std::io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
 use std::path::Path;
 
+use common::known_store::unless_absent;
 use envelope::id::SegmentId;
 use envelope::segment::segment_name;
 
-use crate::reader::ItemReader;
+use crate::reader::{ItemReader, scan};
 
 /// A file that must be cut back to its last commit before anything follows it in its folder.
 #[derive(Clone, Copy, Debug)]
@@ -44,6 +45,20 @@ impl PendingTruncation {
             file.set_len(self.committed)?;
         }
         sys::durable::sync(&file)
+    }
+
+    /// Whether the segment in `dir` has all that was committed.
+    pub(super) fn is_complete_in(&self, dir: &Path) -> io::Result<bool> {
+        let path = dir.join(segment_name(self.sequence));
+        let length = unless_absent(fs::metadata(&path))?.map_or(0, |file| file.len());
+        if self.is_removal() || length < self.committed {
+            return Ok(self.is_removal());
+        }
+
+        // The length alone may be padding.
+        let found = scan(dir, self.sequence, None)?;
+        let whole_bytes = found.damaged_at.unwrap_or(found.summary.segment_bytes);
+        Ok(found.summary.segment_id == self.segment_id && whole_bytes >= self.committed)
     }
 
     pub(super) fn line(&self) -> String {

@@ -90,6 +90,12 @@ impl SeriesWriters {
         self.writers.values().filter_map(SegmentWriter::truncation)
     }
 
+    /// Where the last commits of the segments that are not closed end.
+    pub(super) fn committed_ends(&self) -> Vec<PendingTruncation> {
+        let writers = self.writers.values();
+        writers.filter_map(SegmentWriter::committed_end).collect()
+    }
+
     /// The series that have a segment in the folder, except the default one.
     pub(super) fn further_series(&self) -> impl Iterator<Item = Series> + '_ {
         let series = self.newest.sequences().map(Series::of);

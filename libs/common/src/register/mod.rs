@@ -15,7 +15,7 @@ pub struct ArchiveLocation {
     pub archive_id: [u8; 16],
     /// On the gateway's host.
     pub folder: String,
-    /// The URL of its copy in S3; empty without one.
+    /// The URL or folder of its copy; empty without one.
     pub store: String,
 }
 

@@ -2,6 +2,7 @@
 
 pub(super) mod delete;
 pub(super) mod download;
+mod folder_owner;
 pub(super) mod inspect;
 pub(super) mod list;
 mod new_file;

@@ -5,8 +5,6 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{CWD, RenameFlags, renameat_with};
-use rustix::io::Errno;
 use sys::durable::SyncingWriter;
 
 use crate::error::{Failure, Reason};
@@ -52,14 +50,8 @@ impl NewFile {
 
     /// Renames the file, durably.
     pub(super) fn persist(self) -> Result<(), Failure> {
-        let from = &self.temporary;
         let to = &self.path;
-        let renamed = match renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE) {
-            // NFS does not support the flag; a link does not replace a file either.
-            Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => std::fs::hard_link(from, to),
-            renamed => renamed.map_err(io::Error::from),
-        };
-        match renamed {
+        match sys::file::rename_new(&self.temporary, to) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(exists(to)),
             renamed => renamed.map_err(|error| cannot_write(to, &error))?,
         }

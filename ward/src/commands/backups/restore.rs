@@ -11,7 +11,7 @@ use kms_server::{Config, NodeError, Operator, RestoreOptions};
 use net::identity::IdentityDir;
 
 use super::restored::{BranchView, DestructionView, RestoredView};
-use super::verify;
+use super::{folder_owner, verify};
 use crate::arguments::GlobalOptions;
 use crate::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
@@ -37,6 +37,9 @@ pub(crate) async fn run(
         secret_on_this_host(&home, &backup, &arguments.node)?
     };
 
+    let other_owner = folder_owner::warning(&arguments.backup, home.root());
+    let other_owner = other_owner.filter(|_| !arguments.practice);
+
     let undone_file = home.join("undone.txt");
     let mut view = make_node(home, backup, secret, arguments).await?;
     let saved = sys::file::write_atomic(&undone_file, view.account(usize::MAX).as_bytes(), 0o600);
@@ -45,12 +48,19 @@ pub(crate) async fn run(
 
     print(global.format(), &view)?;
     view.approval_note().into_iter().for_each(print_note);
+    other_owner.into_iter().for_each(print_note);
     Ok(())
 }
 
 fn read(arguments: &RestoreArguments, generation: Option<Generation>) -> Result<Backup, Failure> {
     let path = &arguments.backup;
-    Backup::inspect_in(path, generation).map_err(|error| Failure::from(error).of(path.display()))
+    Backup::inspect_in(path, generation).map_err(|error| {
+        let failure = Failure::from(error).of(path.display());
+        match folder_owner::advice_if_unreadable(path) {
+            Some(advice) => failure.and(advice),
+            None => failure,
+        }
+    })
 }
 
 /// Returns the backup to restore, before people have typed their shares. If the folder has a fork,

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use web_console::NetworkOptions;
+use web_console::{Certificate, NetworkOptions};
 
 use crate::arguments::GlobalOptions;
 use crate::checks::client;
@@ -24,15 +24,19 @@ pub(super) fn report(
         };
         client::port(&mut report, options.listen);
 
-        let oidc = &options.oidc;
-        paths.reads("--tls-cert", &options.certificate);
-        paths.reads("--tls-key", &options.key);
-        paths.reads("--oidc-client-secret-file", &oidc.client_secret_file);
-        if let Some(ca) = &oidc.ca {
-            paths.reads("--oidc-ca", ca);
+        if let Certificate::Files { chain, key } = &options.certificate {
+            paths.reads("--tls-cert", chain);
+            paths.reads("--tls-key", key);
+        }
+        if let Some(oidc) = &options.oidc {
+            paths.reads("--oidc-client-secret-file", &oidc.client_secret_file);
+            if let Some(ca) = &oidc.ca {
+                paths.reads("--oidc-ca", ca);
+            }
         }
 
         match options.check() {
+            Ok(()) if options.oidc.is_none() => report.ok("files", "they can be used"),
             Ok(()) => report.ok("files", "they can be used; the provider was not contacted"),
             Err(error) => report.error("files", &error),
         }

@@ -16,6 +16,7 @@ use crate::confirm::is_at_terminal;
 use crate::error::{Failure, Reason};
 use crate::host::box_files::{SystemFile, settings, system_files};
 use crate::host::box_ports::Uplink;
+use crate::host::nft_version;
 use crate::host::{ProcessFolder, gateway_file, quoted};
 use crate::output::{Format, Output, print, print_note, prompt};
 
@@ -213,11 +214,15 @@ fn check_installation(root: &Path, out: &Path) -> Result<(), Failure> {
     let is_absent = |program: &&str| Command::new(program).arg("-V").output().is_err();
     let missing = UNITS.into_iter().find(|unit| !has_unit(root, unit));
     let missing = missing.or((!root.join(STATE).is_dir()).then_some("/var/lib/ward"));
-    match missing.or_else(|| ["nft", "tc"].into_iter().find(is_absent)) {
-        Some(missing) => Err(refusal(format!(
+    if let Some(missing) = missing.or_else(|| ["nft", "tc"].into_iter().find(is_absent)) {
+        return Err(refusal(format!(
             "this host lacks {missing}; install Ward's package, nftables, iproute2 (or iproute-tc) \
              and systemd-networkd"
-        ))),
+        )));
+    }
+
+    match nft_version::problem() {
+        Some(problem) => Err(refusal(format!("{problem}; {}", nft_version::REMEDY))),
         None => Ok(()),
     }
 }

@@ -129,7 +129,30 @@ async fn id_token(
     };
     let verified = oidc::verify(&token, &keys, &expected);
     // The cluster decides whether it accepts the token.
-    Ok((token, verified.ok().map(|it| it.subject().to_owned())))
+    let Ok(verified) = verified else {
+        return Ok((token, None));
+    };
+
+    if let Some(note) = authentication_note(verified.auth_time_ms(), verified.issued_ms()) {
+        print_note(note);
+    }
+    Ok((token, Some(verified.subject().to_owned())))
+}
+
+/// Says why a policy for a recent login would refuse this one, which another login does not change.
+fn authentication_note(authenticated_ms: Option<u64>, issued_ms: u64) -> Option<&'static str> {
+    let Some(authenticated_ms) = authenticated_ms else {
+        return Some(
+            "The provider does not say when it has authenticated you. For a policy that demands a \
+             recent login, its administrator must add the claim auth_time.",
+        );
+    };
+
+    let age = Duration::from_millis(issued_ms.saturating_sub(authenticated_ms));
+    (age > oidc::AUTHENTICATION_AGE_MAX + oidc::CLOCK_SKEW_MAX).then_some(
+        "The provider has not authenticated you again. If a policy demands a recent login, log out \
+         at the provider or use a private window, and repeat `ward login`.",
+    )
 }
 
 /// Deletes the key also if the cluster does not answer, and then fails.
@@ -197,3 +220,23 @@ const LOGOUT_MAX: Duration = Duration::from_secs(10);
 
 /// A login does not wait long for the end of the one that it replaces.
 const FORMER_LOGOUT_MAX: Duration = Duration::from_secs(2);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_or_old_authentication_gets_its_own_advice() {
+        let issued_ms = 10_000_000;
+        let note = |authenticated_ms| authentication_note(authenticated_ms, issued_ms);
+
+        assert!(note(None).unwrap().contains("auth_time"));
+        assert!(
+            note(Some(issued_ms - 3_600_000))
+                .unwrap()
+                .contains("private window")
+        );
+        assert_eq!(note(Some(issued_ms - 60_000)), None);
+        assert_eq!(note(Some(issued_ms + 300_000)), None);
+    }
+}

@@ -21,7 +21,8 @@ pub(crate) struct SealArguments {
     #[command(subcommand)]
     verb: Option<SealVerb>,
     /// Seal without asking for confirmation.
-    #[arg(long)]
+    // With the id `yes`, it would also be set by that option of a subcommand.
+    #[arg(id = "seal_unasked", long = "yes")]
     yes: bool,
 }
 

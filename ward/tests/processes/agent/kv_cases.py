@@ -142,6 +142,7 @@ DELETION = [
     delete("secret/data/text"),
     delete("secret/data/missing"),
     listing("secret/metadata"),
+    listing("secret/metadata?exclude_deleted=true"),
     get("secret/metadata/text", differs=WITHOUT_AUTHORS),
     patch("secret/data/text", {"data": {"a": 1}},
           differs=Difference(Reason.ERROR_LIST, 404, "OBJECT_NOT_FOUND", ENVELOPE_OR_ERRORS)),

@@ -70,3 +70,9 @@ fn a_person_decides_about_findings_by_click_and_reads_the_report() {
 fn a_person_hands_findings_on_and_answers_questions_without_the_tool() {
     run("queue.cjs");
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_link_opens_a_console_on_the_network_as_its_operator_once() {
+    run("links.cjs");
+}

@@ -3,10 +3,12 @@
 ward_release: "{{ playbook_dir }}/.."
 ward_uid: 921
 ward_wait_seconds: 180
+ward_approval_minutes: 60
 ward_tolerated_faults: []
 
 ward_archive_keep_days:
 ward_archive_dir:
+ward_archive_copy: false
 ward_backup_share:
 ward_backup_mount: /mnt/ward-backups
 ward_server_networks: []
@@ -27,6 +29,9 @@ ward_operator_host: "{{ ward_site.operator_host }}"
 ward_operator_user: ward
 ward_operator_options: --data-dir /var/lib/ward/node/operator
 
+ward_mail:
+ward_mail_password:
+ward_mail_watcher:
 ward_prometheus_config: /etc/prometheus/prometheus.yml
 ward_textfile_dir: /var/lib/prometheus/node-exporter
 ward_support_file: "{{ inventory_dir }}/ward-support.txt"
@@ -37,3 +42,8 @@ ward_new_cluster: false
 ward_replace: ""
 ward_confirm: false
 ward_restart_alone: false
+ward_test_mail: false
+ward_shares_file:
+ward_from_generation:
+ward_allow_older: false
+ward_remove_despite: ""

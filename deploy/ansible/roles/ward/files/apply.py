@@ -71,15 +71,15 @@ class Service:
 
     def write_drop_in(self) -> None:
         text = "".join(drop_in_for(Path(folder)) for folder in self.request["folders"])
+        text += "".join(f"[Service]\n{line}\n" for line in self.request["unit_lines"])
         if text == read(self.drop_in):
             return
 
         # Only for a new setting. Later, a missing folder means that its disk is missing.
         for folder in self.request["folders"]:
             is_new = order_for(Path(folder)) not in read(self.drop_in)
-            if is_new and self.name != "node" and not os.path.exists(folder):
-                os.mkdir(folder, 0o700)
-                shutil.chown(folder, "ward", "ward")
+            if is_new and self.name != "node":
+                claim_folder(Path(folder))
 
         write(self.drop_in, text)
         run("systemctl", "daemon-reload")
@@ -358,6 +358,17 @@ def query_gateway(verb: str) -> Any:
 def cluster_status() -> Any:
     identity = "--data-dir=/var/lib/ward/node/tls"
     return json.loads(run(*WARD, identity, "--output=json", "cluster", "status"))
+
+
+def claim_folder(folder: Path) -> None:
+    """Gives the user `ward` a missing folder, or the mount point of a new disk."""
+    folder.mkdir(0o700, exist_ok=True)
+    if folder.lstat().st_uid != 0 or folder.is_symlink():
+        return
+
+    if all(entry.name == "lost+found" for entry in folder.iterdir()):
+        shutil.chown(folder, "ward", "ward")
+        folder.chmod(0o700)
 
 
 def drop_in_for(folder: Path) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import platform
@@ -16,6 +17,8 @@ from typing import Any
 STATE = Path("/var/lib/ward")
 UNITS = Path("/etc/systemd/system")
 FSTAB = Path("/etc/fstab")
+RECORDS = Path("/var/lib/ward-playbook")
+COPY_MOUNT = "/srv/ward-copy/archives"
 AS_WARD = ["runuser", "-u", "ward", "--"]
 # An enrolment writes these last.
 IDENTITIES = {
@@ -24,14 +27,16 @@ IDENTITIES = {
     "collector": "collector/cert.pem",
     "console": "console/cert.pem",
 }
+NODE_DATA = ["identity.toml", "log", "state", "snapshots"]
 # A package is copied to the first, and unpacked in the second.
 PACKAGE_FOLDERS = ["/var/cache", "/usr"]
-PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs"]
+PROGRAMS = ["nft", "tc", "keepalived", "curl", "mount.nfs", "mount.cifs", "sshfs"]
 EXPORTERS = ["prometheus-node-exporter", "node_exporter"]
 GATEWAY_FIELDS = ["id", "role", "group", "healthy", "heard_ms", "faults"]
 
 
-def main(share: str, wanted_uid: str) -> None:
+def main(share: str, wanted_uid: str, node_apis: list[str]) -> None:
+    """Only a restore names `node_apis`."""
     configs = {name: STATE / name / f"{name}.toml" for name in ("node", "gateway", "collector")}
     settings = {name: path.read_text() for name, path in configs.items() if path.exists()}
 
@@ -55,8 +60,18 @@ def main(share: str, wanted_uid: str) -> None:
         "programs": [name for name in PROGRAMS + EXPORTERS if shutil.which(name)],
         "interfaces": interfaces(),
         "is_box_in_use": is_box_in_use(),
-        "has_share": has_share(share),
-        "mounted_share": mounted_share(share),
+        "nft_version": "".join(output("nft", "--version").split()[1:2]),
+        "shares": {
+            "backups": share_state("backups", share, ["kms", "collector", "upgrades"]),
+            "archives": share_state("archives", COPY_MOUNT, ["."]),
+        },
+        "copies": copies(),
+        "console_options": console_options(),
+        "release_key": read(Path("/etc/ward-release.asc")),
+        "marks": [name for name in ("restore", "removal") if (RECORDS / name).exists()],
+        "has_node_data": any((STATE / "node" / name).exists() for name in NODE_DATA),
+        "answering_nodes": answering_nodes(node_apis) if node_apis else [],
+        "has_watcher": (UNITS / "ward-alert-watcher.service").exists(),
         "has_collector_backups": has_collector_backups(share),
         "has_backup_timer": is_active_and_enabled("ward-collector-backup.timer"),
         "has_backup_failed": succeeds("systemctl", "is-failed", "ward-collector-backup.service"),
@@ -118,29 +133,58 @@ def interfaces() -> dict[str, str]:
     return {it["local"]: link["ifname"] for link in links for it in link.get("addr_info", [])}
 
 
-def has_share(share: str) -> bool:
-    folders = [os.path.join(share, name) for name in ("kms", "collector", "upgrades")]
-    is_mounted = succeeds("mountpoint", share)
-    return is_mounted and all(succeeds(*AS_WARD, "test", "-w", folder) for folder in folders)
+def answering_nodes(node_apis: list[str]) -> list[str]:
+    """Of these, and of those that this host's services know, the ones that accept a connection."""
+    known = "".join(map(read, STATE.glob("*/endpoints.toml")))
+    apis = {*node_apis, *re.findall(r'^api = "(.+)"', known, flags=re.MULTILINE)}
+    answering = []
+
+    for api in sorted(apis):
+        host, _, port = api.rpartition(":")
+        with contextlib.suppress(OSError):
+            socket.create_connection((host.strip("[]"), int(port)), timeout=3).close()
+            answering.append(api)
+    return answering
 
 
-def mounted_share(share: str) -> dict[str, str] | None:
-    """Its line of /etc/fstab, which is empty if there is none. `None` unless it is mounted."""
-    if not succeeds("mountpoint", share):
-        return None
+def console_options() -> str:
+    found = re.search(r"(?ms)^OPTIONS=(.*)", read(Path("/etc/ward/console.env")))
+    return found[1].replace("\\\n", " ").strip().strip("\"'") if found else ""
 
-    lines = FSTAB.read_text().splitlines() if FSTAB.exists() else []
-    for fields in map(str.split, lines):
-        if len(fields) >= 4 and fields[1] == share and not fields[0].startswith("#"):
+
+def share_state(name: str, point: str, folders: list[str]) -> dict[str, Any]:
+    is_mounted = succeeds("mountpoint", point)
+    paths = [os.path.join(point, folder) for folder in folders]
+    return {
+        "is_mounted": is_mounted,
+        "is_writable": is_mounted and all(succeeds(*AS_WARD, "test", "-w", it) for it in paths),
+        "line": fstab_line(point),
+        "has_timer": is_active_and_enabled(f"ward-{name}-mount.timer"),
+    }
+
+
+def fstab_line(point: str) -> dict[str, str] | None:
+    for fields in map(str.split, read(FSTAB).splitlines()):
+        if len(fields) >= 4 and fields[1] == point and not fields[0].startswith("#"):
             # Ansible can print the survey. A password may contain commas, so all after it goes.
             options = re.sub(r"(^|,)pass.*", "", fields[3])
             return {"source": fields[0], "type": fields[2], "options": options}
-    return {}
+    return None
+
+
+def copies() -> list[str]:
+    """The folders that have the copy of an archive."""
+    used = ["-mindepth", "1", "-maxdepth", "1", "!", "-empty", "-printf", "%f\\n"]
+    return run(*AS_WARD, "find", COPY_MOUNT, *used).stdout.splitlines()
 
 
 def has_collector_backups(share: str) -> bool:
     names = output(*AS_WARD, "ls", os.path.join(share, "collector")).splitlines()
     return any(name.endswith(".db") for name in names)
+
+
+def read(path: Path) -> str:
+    return path.read_text() if path.exists() else ""
 
 
 def succeeds(*command: str) -> bool:
@@ -160,4 +204,4 @@ def run(*command: str) -> subprocess.CompletedProcess[str]:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2])
+    main(sys.argv[1], sys.argv[2], sys.argv[3:])

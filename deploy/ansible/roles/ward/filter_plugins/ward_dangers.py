@@ -15,6 +15,7 @@ Table = Mapping[str, Any]
 GUARDED_KEYS = (
     "archive.dir",
     "archive.mode",
+    "archive.store.folder",
     "archive.store.url",
     "backup.folder",
     "backup.store.url",

@@ -1,18 +1,25 @@
-"""Finds what forbids enrolling a host: one that looks empty may only lack its disk."""
+"""Finds what forbids enrolling a host, which may only lack its disk, and what it needs."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 Table = Mapping[str, Any]
+
+# Long enough for a run with many boxes. The token is only in the memory of that run.
+TOKEN_SECONDS = 12 * 3600
+# The cluster stores 64 requests for approval.
+REQUESTS_MAX = 50
 
 
 def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -> list[str]:
     """Takes the result of `ward_plan`, and its arguments."""
     new = [service for service in plan["services"] if service not in found["enrolled"]]
     name = options["name"]
-    may_replace = name in options["replace"]
+    is_replaced = name in options["replace"]
+    may_replace = is_replaced or options["is_restore"]
 
     if new and site["is_cluster_unknown"]:
         problem = (
@@ -27,7 +34,7 @@ def enrolment_problems(plan: Table, found: Table, options: Table, site: Table) -
         problems += _node_problems(name, site)
     if "gateway" in new and site["cluster"] and not may_replace:
         problems += _gateway_problems(name, site)
-    if "gateway" in found["enrolled"] and site["cluster"] and may_replace:
+    if "gateway" in found["enrolled"] and site["cluster"] and is_replaced:
         problems += _replacement_problems(name, site)
 
     # The daily backups of an empty collector would displace the good ones.
@@ -90,8 +97,41 @@ def _advice(name: str) -> str:
     )
 
 
+def requests(hostvars: Table, site: Table) -> dict[str, list[str]]:
+    """The arguments of the operator's commands for this run's new services, by their purpose."""
+    commands = {}
+    for name in site["hosts"]:
+        if "ward_plan" not in hostvars[name]:
+            continue
+
+        for service, planned in hostvars[name]["ward_plan"]["services"].items():
+            is_first_node = service == "node" and name == site["member"]
+            if service in hostvars[name]["ward_found"]["enrolled"] or is_first_node:
+                continue
+            if service == "collector":
+                commands["register the collector"] = ["collector", "register", *planned["register"]]
+            commands[f"invite the {service} on {name}"] = invitation(planned, name, site)
+
+    return dict(list(commands.items())[:REQUESTS_MAX])
+
+
+def invitation(planned: Table, name: str, site: Table) -> list[str]:
+    """Equal requests would share one approval, so the tokens of nodes differ in their lifetime."""
+    nodes = [host for host, it in site["hosts"].items() if "nodes" in it["groups"]]
+    number = nodes.index(name) if name in nodes else 0
+    return ["token", "add", *planned["invite"], "--ttl", f"{TOKEN_SECONDS + number}s"]
+
+
+def are_decided(answer: str, ids: list[str]) -> bool:
+    """Takes the output of `ward approval list`, which no longer has a rejected request."""
+    if not answer:
+        return False
+    return all(it["approver"] for it in json.loads(answer) if it["id"] in ids)
+
+
 class FilterModule:
     """Ansible finds filters by this name."""
 
     def filters(self) -> Table:
-        return {"ward_enrolment_problems": enrolment_problems}
+        functions = (enrolment_problems, requests, invitation, are_decided)
+        return {f"ward_{function.__name__}": function for function in functions}

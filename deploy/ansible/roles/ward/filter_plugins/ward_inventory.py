@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import itertools
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
@@ -41,7 +42,8 @@ def inventory_problems(hostvars: Table, groups: Table) -> list[str]:
             concerned[problem].append(name)
 
     problems = [f"{_some(names)}: {problem}" for problem, names in concerned.items()]
-    return [*_group_problems(groups), *(problems or _conflicts(hosts, memberships))]
+    related = itertools.chain(_conflicts(hosts, memberships), _references(hosts, memberships))
+    return [*_group_problems(groups), *(problems or dict.fromkeys(related))]
 
 
 def _variables(variables: Table) -> Table:
@@ -105,8 +107,51 @@ def _host_problems(name: str, variables: Table, groups: set[str]) -> Iterator[st
         yield f"Set ward_archive_keep_days to {RETENTION.description}."
     if bool(variables.get("ward_ports")) != bool(variables.get("ward_server_networks")):
         yield "Set both ward_ports and ward_server_networks, or neither."
+    if "cores" in groups and variables.get("ward_archive_copy") is True:
+        yield from _copy_problems(variables.get("ward_backup_share"))
+    if (variables.get("ward_mail") or {}).get("username") and not variables.get(PASSWORD):
+        yield f"Set {PASSWORD} too, best with Ansible Vault."
     if variables.get("ward_floating") and "edges" not in groups:
         yield "Set ward_floating only for hosts of the group `edges`."
+
+
+def _copy_problems(backup_share: Any) -> Iterator[str]:
+    if not isinstance(backup_share, Mapping):
+        yield (
+            "Without a source in ward_backup_share, set ward_archive_copy to a share of its own, "
+            "or to `mounted` if the core has one at /srv/ward-copy/archives."
+        )
+
+
+def _references(hosts: Table, memberships: Table) -> Iterator[str]:
+    """Checks the variables that name another host, or need one."""
+    servers = {name for name, groups in memberships.items() if groups - {"boxes", "monitoring"}}
+    nodes = [name for name, groups in memberships.items() if "nodes" in groups]
+    senders = [name for name, groups in memberships.items() if "monitoring" in groups]
+
+    for name, variables in hosts.items():
+        backups = variables.get("ward_backup_share")
+        copy = variables.get("ward_archive_copy")
+        if (host := _share_host(backups)) and (host not in servers or nodes == [host]):
+            yield "As the host of ward_backup_share, name one of Ward's, but no box or only node."
+
+        host = _share_host(backups if copy is True else copy)
+        if host and "cores" in memberships[name] and host not in servers - {name}:
+            yield f"{name}: As the host of its archive's copy, name another of Ward's, but no box."
+
+        if variables.get("ward_mail"):
+            yield from _mail_problems(variables.get("ward_mail_watcher"), senders, servers)
+
+
+def _share_host(share: Any) -> Any:
+    return share.get("host") if isinstance(share, Mapping) else None
+
+
+def _mail_problems(watcher: Any, senders: list[str], servers: set[str]) -> Iterator[str]:
+    if not senders:
+        yield "Put a host into the group `monitoring`, which sends the mails of ward_mail."
+    elif watcher and watcher not in servers - set(senders):
+        yield "As ward_mail_watcher, name a host of Ward that is no box and not in `monitoring`."
 
 
 def _conflicts(hosts: Table, memberships: Table) -> Iterator[str]:
@@ -187,10 +232,29 @@ def _is_floating(value: Any) -> object:
 def _is_share(value: Any) -> bool:
     if not isinstance(value, Mapping):
         return bool(value == "mounted")
+    if set(value) == {"host"}:
+        return isinstance(value["host"], str)
 
     # A blank would begin another field of /etc/fstab.
     has_fields = set(value) - {"options"} == {"source", "type"}
     return has_fields and all(_matching(r"\S+")(field) for field in value.values())
+
+
+def _is_mail(value: Any) -> bool:
+    if not isinstance(value, Mapping) or not {"to", "from", "server"} <= set(value):
+        return False
+
+    address = r"[^\s@,<>{}]+@[^\s@,<>{}]+"
+    addresses = _matching(rf"{address}(, *{address})*")
+    checks = {
+        "to": addresses,
+        "escalate_to": addresses,
+        "from": _matching(address),
+        "server": _matching(r"[\w.-]+:\d+"),
+        "tls": lambda it: isinstance(it, bool),
+        "username": TEXT.accepts,
+    }
+    return all(key in checks and checks[key](field) for key, field in value.items())
 
 
 def _is_file(value: Any) -> object:
@@ -213,11 +277,21 @@ RETENTION = Form(
     "a number of days, or `forever`", lambda it: re.fullmatch(r"forever|[1-9]\d*", str(it))
 )
 SETTINGS = Form("a table of settings", lambda it: isinstance(it, Mapping))
-SHARE = Form('`mounted`, or {source: "…", type: …, options: "…"} without blanks', _is_share)
+SHARE = Form('`mounted`, {host: NAME}, or {source: "…", type: …, options: "…"} without blanks', _is_share)
 TEXT = Form("a text", lambda it: isinstance(it, str))
+
+COPY = Form(f"true, false, {SHARE.description}", lambda it: isinstance(it, bool) or _is_share(it))
+MAIL = Form(
+    '{to: ADDRESS, from: ADDRESS, server: "HOST:PORT"}, and perhaps tls, username and escalate_to',
+    _is_mail,
+)
+PASSWORD = "ward_mail_password"
 
 FORMS = {
     "ward_address": ADDRESS,
+    "ward_allow_older": BOOLEAN,
+    "ward_approval_minutes": _number(0, 1440),
+    "ward_archive_copy": COPY.or_empty(),
     "ward_archive_dir": PATH.or_empty(),
     "ward_archive_keep_days": RETENTION.or_empty(),
     "ward_backup_mount": PATH,
@@ -229,9 +303,13 @@ FORMS = {
     "ward_files": _list("{src: a.pem, dest: /etc/ward/a.pem}", _is_file),
     "ward_floating": Form("an address such as 10.20.0.10/24", _is_floating).or_empty(),
     "ward_floating_mac": BOOLEAN,
+    "ward_from_generation": _number(1, 2**32 - 1).or_empty(),
     "ward_gateway_settings": SETTINGS,
     "ward_group": ID.or_empty(),
     "ward_id": ID,
+    "ward_mail": MAIL.or_empty(),
+    PASSWORD: TEXT.or_empty(),
+    "ward_mail_watcher": TEXT.or_empty(),
     "ward_metrics_address": ADDRESS.or_empty(),
     "ward_new_cluster": BOOLEAN,
     "ward_node_settings": SETTINGS,
@@ -241,13 +319,16 @@ FORMS = {
     "ward_ports": _list("104, 2575-2999", _is_port_range),
     "ward_prometheus_config": PATH,
     "ward_release": TEXT,
+    "ward_remove_despite": TEXT,
     "ward_replace": TEXT,
     "ward_restart_alone": BOOLEAN,
     "ward_router_id": _number(1, 255),
     "ward_server_networks": _list("10.30.0.0/24, 10.31.0.7", _parsed_by(ipaddress.ip_network)),
+    "ward_shares_file": TEXT.or_empty(),
     "ward_signing_key": FINGERPRINT.or_empty(),
     "ward_support_file": TEXT,
     "ward_support_since": TEXT,
+    "ward_test_mail": BOOLEAN,
     "ward_textfile_dir": PATH,
     "ward_tolerated_faults": _list("DEVICE_NOT_FOUND", _matching(r"[A-Z0-9_]+")),
     "ward_uid": _number(1, 2**31 - 1),

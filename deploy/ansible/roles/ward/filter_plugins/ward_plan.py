@@ -7,7 +7,9 @@ So whatever was written by hand stays, unless the inventory names it.
 from __future__ import annotations
 
 import ipaddress
+import itertools
 import json
+import posixpath
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any
@@ -22,7 +24,6 @@ HEADER = "# Written by Ward's playbook, which resets the keys that the inventory
 BOX_PROGRAMS = {"nft": "nftables", "tc": "iproute2"}
 PAIR_PROGRAMS = {**BOX_PROGRAMS, "keepalived": "keepalived", "curl": "curl"}
 EXPORTER_PROGRAMS = {"prometheus-node-exporter": "prometheus-node-exporter"}
-SHARE_PROGRAMS = {"nfs": {"mount.nfs": "nfs-common"}, "cifs": {"mount.cifs": "cifs-utils"}}
 # For the package and its files, with the reserve of a node or archive on the same disk.
 PACKAGE_FREE_MIB = 512
 
@@ -32,7 +33,7 @@ FOLDER_KEYS = ("data_dir", "state_dir", "archive.dir", "backup.folder")
 class Plan:
     """The settings of a host's services, what changes, and what forbids that."""
 
-    def __init__(self, found: Table, options: Table, site: Table) -> None:
+    def __init__(self, found: Table, options: Table, site: Table, shares: Table) -> None:
         self.found = found
         self.options = options
         self.site = site
@@ -41,7 +42,11 @@ class Plan:
 
         self.services: dict[str, dict[str, Any]] = {}
         self.changes: list[str] = []
-        self.problems = list(self._host_problems())
+        self.problems = [*self._host_problems(), *shares["problems"]]
+        self.shares = shares["due"]
+        self.share_programs = shares["programs"]
+        self.copy_mount = shares["copy_mount"]
+        self.new_copy = ""
         self.packages: list[str] = []
         self.pair: Table = {}
 
@@ -58,6 +63,7 @@ class Plan:
         if "console" in self.groups:
             self._add_console()
 
+        self.changes += [f"share: set up {share['point']}" for share in self.shares.values()]
         self.changes += [f"{name}: enrol" for name in self.services if self._is_new(name)]
 
     def _host_problems(self) -> Iterator[str]:
@@ -75,17 +81,10 @@ class Plan:
             except tomllib.TOMLDecodeError as error:
                 yield f"Correct {STATE}/{service}/{service}.toml: {error}."
 
-        if self.groups & {"nodes", "collector"} and self._has_other_share():
-            yield (
-                f"{options['backup_mount']} is mounted, and /etc/fstab does not have it as "
-                "ward_backup_share says. Correct the inventory, or write `mounted` there. To "
-                "change the share, unmount it as docs/operate/playbook.md describes."
-            )
-
+        if "boxes" in self.groups and self.found["nft_version"].startswith("v0."):
+            yield "This host's nft is too old for a box: install nftables 1.0 or newer."
         if "boxes" in self.groups and self._is_new("gateway") and not options["device_port"]:
             yield "Set ward_device_port to the port of the device's cable, such as eth1."
-        if "console" in self.groups and self._is_new("console") and not options["console_options"]:
-            yield "Set ward_console_options: see docs/operate/playbook.md."
         if options["floating"] and self._is_new("gateway") and not options["group"]:
             yield "Give the edges of one floating address the same ward_group."
 
@@ -117,29 +116,16 @@ class Plan:
                 "the share maps all uids to one, you can instead create the user ward yourself."
             )
 
-    def _has_other_share(self) -> bool:
-        """A share that is not mounted gets the inventory's line from tasks/share.yml."""
-        wanted = self.options["backup_share"]
-        mounted = self.found["mounted_share"]
-        if wanted == "mounted" or mounted is None:
-            return False
-
-        has_other_source = any(wanted[field] != mounted.get(field) for field in ("source", "type"))
-        return has_other_source or _mount_options(wanted) != _mount_options(mounted)
-
     def _add_packages(self) -> None:
         if self.found["version"] != self.options["version"]:
             former = self.found["version"] or "none"
             self.changes.append(f"package: {former} -> {self.options['version']}")
 
-        needed: dict[str, str] = {}
-        share = self.options["backup_share"]
+        needed = dict(self.share_programs)
         if "boxes" in self.groups:
             needed.update(BOX_PROGRAMS)
         if self.options["floating"]:
             needed.update(PAIR_PROGRAMS)
-        if self.groups & {"nodes", "collector"} and share != "mounted":
-            needed.update(SHARE_PROGRAMS.get(share["type"].rstrip("4"), {}))
 
         # It shows Prometheus the time of the collector's last backup. This is its upstream name.
         has_exporter = "node_exporter" in self.found["programs"]
@@ -166,7 +152,6 @@ class Plan:
             enroll=["--host", address, "--seal", "/etc/ward/seal/root"],
             addresses=list(addresses.values()),
             ops=addresses.get("ops"),
-            former_ops=self._present("node").get("listen", {}).get("ops"),
         )
 
     def _add_collector(self) -> None:
@@ -185,12 +170,25 @@ class Plan:
         )
 
     def _add_console(self) -> None:
-        options = " ".join((self.options["console_options"] or "").split())
+        address = self.host["address"]
+        present = self.found["console_options"]
+        default = f"--listen {address}:443 --url https://{address}"
+        given = (self.options["console_options"] or present or default).replace("=", " ").split()
+
+        def value_of(option: str) -> str:
+            return str(dict(itertools.pairwise(given)).get(option, ""))
+
+        options = " ".join((self.options["console_options"] or default).split())
+        is_kept = present and not self.options["console_options"]
         self.services["console"] = {
-            "text": f"OPTIONS={_toml_value(options)}\n" if options else "",
+            "text": "" if is_kept else f"OPTIONS={_toml_value(options)}\n",
             "folders": [],
             "invite": [f"console-{self.host['id']}", "--role", "viewer"],
             "enroll": [],
+            "listen": value_of("--listen"),
+            "url": value_of("--url"),
+            "has_provider": "--oidc-issuer" in given,
+            "is_self_signed": "--tls-cert" not in given,
         }
 
     def _add_core(self) -> None:
@@ -200,12 +198,46 @@ class Plan:
         }
 
         days = self.options["keep_days"]
-        archive = {"keep_days": None if days == "forever" else int(days)}
+        archive: dict[str, Any] = {"keep_days": None if days == "forever" else int(days)}
         if self.options["archive_dir"]:
             archive["dir"] = self.options["archive_dir"]
+        if self.options["archive_copy"]:
+            archive["store"] = {"folder": self._copy_folder()}
 
         bounds = self._bounds("connect", self.options["server_networks"])
-        self._add_gateway("core", initial, {"archive": archive, **bounds})
+        settings = self._add_gateway("core", initial, {"archive": archive, **bounds})
+        if _is_below(settings["archive"].get("store", {}).get("folder", ""), self.copy_mount):
+            self._confine_core(settings)
+
+    def _copy_folder(self) -> str:
+        """That of the settings. A new archive gets one that has no former archive's copy."""
+        store = self._present("gateway").get("archive", {}).get("store", {})
+        if "url" in merge(store, self.options["gateway"].get("archive", {}).get("store") or {}):
+            self.problems.append("This core has an S3 store: set ward_archive_copy to false.")
+        if "folder" in store and not self._is_new("gateway"):
+            return str(store["folder"])
+
+        identity = self.host["id"]
+        names = itertools.chain([identity], (f"{identity}.{it}" for it in itertools.count(2)))
+        name = next(name for name in names if name not in self.found["copies"])
+        self.new_copy = f"{self.copy_mount}/{name}"
+        return self.new_copy
+
+    def _confine_core(self, settings: Table) -> None:
+        """The unit names the folders above the shares: systemd would wait for one that hangs."""
+        lines = [f"ReadWritePaths=-{posixpath.dirname(self.copy_mount)}"]
+        self.services["gateway"]["unit_lines"] = lines
+        if not self.groups & {"nodes", "collector"}:
+            return
+
+        hidden = posixpath.dirname(self.options["backup_mount"])
+        lines.append(f"InaccessiblePaths=-{hidden}")
+        used = [self.copy_mount, STATE, *self.services["gateway"]["folders"]]
+        if needed := [folder for folder in used if _is_below(folder, hidden)]:
+            self.problems.append(
+                f"{hidden} is hidden from this core, since the backups of keys are in it, and so "
+                f"would be {needed[0]}. Set ward_backup_mount to a path such as /mnt/ward/backups."
+            )
 
     def _add_edge(self) -> None:
         present = self._present("gateway")
@@ -264,7 +296,7 @@ class Plan:
 
         return str(floating.ip)
 
-    def _add_gateway(self, role: str, initial: Table, managed: Table) -> None:
+    def _add_gateway(self, role: str, initial: Table, managed: Table) -> Table:
         identity = self.host["id"]
         common = {
             "id": identity,
@@ -284,6 +316,7 @@ class Plan:
         settings = self._add_settings("gateway", {**common, **initial}, {**managed, **reporting})
         self.services["gateway"].update(invite=[identity, "--role", role], enroll=["--role", role])
         self.problems += self._gateway_problems(role, settings)
+        return settings
 
     def _gateway_problems(self, role: str, settings: Table) -> Iterator[str]:
         identity = self.host["id"]
@@ -314,7 +347,7 @@ class Plan:
         self.services[service] = {
             # A file that needs no change retains its comments.
             "text": "" if settings == present else HEADER + to_toml(settings),
-            "folders": [it for it in folders if not f"{it}/".startswith(f"{STATE}/{service}/")],
+            "folders": [it for it in folders if not _is_below(it, f"{STATE}/{service}")],
         }
         return settings
 
@@ -336,13 +369,13 @@ class Plan:
         return service not in self.found["enrolled"]
 
 
-def plan(found: Table, options: Table, site: Table) -> Table:
-    """Takes the output of files/survey.py, `ward_options`, and the result of `ward_site`."""
-    result = Plan(found, options, site)
+def plan(found: Table, options: Table, site: Table, shares: Table) -> Table:
+    """Takes the output of files/survey.py, `ward_options`, `ward_site` and `ward_shares`."""
+    result = Plan(found, options, site, shares)
     if not result.problems:
         result.add_all()
 
-    names = ("services", "changes", "problems", "packages", "pair")
+    names = ("services", "changes", "problems", "packages", "pair", "shares", "new_copy")
     return {name: getattr(result, name) for name in names}
 
 
@@ -394,10 +427,8 @@ def _version_numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)]
 
 
-def _mount_options(share: Table) -> set[str]:
-    # The survey ends them before a password, and the playbook adds `nofail`.
-    options = re.sub(r"(^|,)pass.*", "", share.get("options", ""))
-    return set(options.split(",")) - {"", "defaults", "nofail"}
+def _is_below(path: str, folder: str) -> bool:
+    return f"{path}/".startswith(f"{folder.rstrip('/')}/")
 
 
 class FilterModule:

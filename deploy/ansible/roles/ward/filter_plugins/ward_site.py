@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import ipaddress
 import json
 import math
@@ -20,7 +21,9 @@ NODE_EXPORTER_PORT = 9100
 ROUTER_ID = 87
 
 
-def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) -> Table:
+def site(
+    hostvars: Table, groups: Table, selected: list[str], may_create: bool, is_restore: bool = False
+) -> Table:
     """What the plan of each host needs to know of the others, and what forbids the run."""
     hosts = _hosts(hostvars, groups)
     results = {name: hostvars[name].get("ward_survey", {}) for name in hosts}
@@ -44,22 +47,26 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
         problems.append("The nodes belong to different clusters. Correct the group `nodes`.")
     if not nodes:
         problems.append("This run has no host of the group `nodes`. Add it to any --limit.")
-    elif not members:
+    elif not members and not is_restore:
         problems += _problems_of_new_cluster(surveys, skipped, may_create)
 
     # An installation may be interrupted between `ward init` and the first start of that node.
     identities = [service for survey in surveys.values() for service in survey["enrolled"]]
     is_first_installation = may_create and not skipped and identities == ["node"]
+    is_starting = is_first_installation or is_restore
 
     return {
         "hosts": hosts,
         "skipped": skipped,
         "problems": problems,
         "is_new": not members,
-        "is_cluster_unknown": bool(members) and not answering and not is_first_installation,
+        "is_cluster_unknown": bool(members) and not answering and not is_starting,
         "member": member,
+        "member_ops": _ops(surveys[str(member)]) if members else None,
         "node_versions": [surveys[name]["version"] for name in members],
         "operator_host": next(iter(with_operator), member),
+        "has_first_operator": bool(with_operator),
+        "lacks_collector": "collector" not in identities,
         "cluster": surveys[answering[0]]["cluster"] if answering else None,
         # A new host has not mounted the share yet, but the nodes have.
         "has_collector_backups": any(it["has_collector_backups"] for it in surveys.values()),
@@ -71,7 +78,7 @@ def site(hostvars: Table, groups: Table, selected: list[str], may_create: bool) 
 
 def _problems_of_new_cluster(surveys: Table, skipped: list[str], may_create: bool) -> list[str]:
     """Empty nodes may have lost their disks, and a new cluster has none of the former keys."""
-    restore = "Mount the nodes' disks, or restore the cluster: docs/operate/recovery.md."
+    restore = "Mount the nodes' disks, or restore the cluster with restore.yml."
 
     if enrolled := [name for name, survey in surveys.items() if survey["enrolled"]]:
         return [f"No node has a cluster, but one has enrolled {', '.join(enrolled)}. {restore}"]
@@ -109,6 +116,10 @@ def _node_addresses(hosts: Table, surveys: Table) -> list[str]:
     return addresses
 
 
+def _ops(survey: Table) -> str:
+    return str(_node_settings(survey).get("listen", {}).get("ops", ""))
+
+
 def _seal_file(survey: Table) -> str:
     return str(_node_settings(survey).get("seal", {}).get("file", {}).get("path", ""))
 
@@ -135,12 +146,19 @@ def _hosts(hostvars: Table, groups: Table) -> dict[str, Table]:
             "id": variables.get("ward_id", name),
             "groups": [group for group in GROUPS if name in members[group]],
             "address": address,
+            "ssh_port": int(variables.get("ansible_port", 22)),
             "metrics": variables.get("ward_metrics_address", address if is_scraped else None),
             "floating": variables.get("ward_floating"),
             "router_id": int(variables.get("ward_router_id", ROUTER_ID)),
             "tolerated_faults": variables.get("ward_tolerated_faults", []),
         }
     return hosts
+
+
+def node_apis(hostvars: Table, groups: Table) -> list[str]:
+    """Where the inventory's nodes would answer."""
+    hosts = _hosts(hostvars, groups)
+    return [f"{hosts[name]['address']}:7100" for name in groups.get("nodes", [])]
 
 
 def targets(hostvars: Table, groups: Table) -> list[Table]:
@@ -163,19 +181,6 @@ def targets(hostvars: Table, groups: Table) -> list[Table]:
         if "collector" in host["groups"]
     ]
     return processes + exporters
-
-
-def prometheus(present: Table) -> Table:
-    """Adds Ward's rules and job to the settings of Prometheus, unless they have them."""
-    rules = list(present.get("rule_files") or [])
-    if not any(path.endswith("ward.rules.yml") for path in rules):
-        rules.append("ward.rules.yml")
-
-    jobs = list(present.get("scrape_configs") or [])
-    if not any(job["job_name"].startswith("ward") for job in jobs):
-        jobs.append({"job_name": "ward", "file_sd_configs": [{"files": ["ward.targets.yml"]}]})
-
-    return {**present, "rule_files": rules, "scrape_configs": jobs}
 
 
 def keepalived(shipped: str, pair: Table, has_floating_mac: bool) -> str:
@@ -210,9 +215,31 @@ def is_backed_up(metrics: str) -> bool:
     return is_verified and values.get("failing") == "0" and values.get("unsaved_changes") == "0"
 
 
+def is_same_key(trusted: str, offered: str) -> bool:
+    """Whether two exports of OpenPGP have one primary key, as before and after it was extended."""
+    try:
+        return _first_packet(trusted) == _first_packet(offered)
+    except (ValueError, IndexError):
+        return False
+
+
+def _first_packet(armoured: str) -> bytes:
+    """RFC 9580, section 4.2. An RSA key has a length of two bytes, in either format."""
+    lines = armoured.partition("\n\n")[2].splitlines()
+    data = base64.b64decode("".join(line for line in lines if not line.startswith(("=", "-"))))
+
+    if data[0] == 0x99:
+        length = int.from_bytes(data[1:3])
+    elif data[0] == 0xC6:
+        length = ((data[1] - 192) << 8) + data[2] + 192
+    else:
+        raise ValueError("no public key")
+    return data[3 : 3 + length]
+
+
 class FilterModule:
     """Ansible finds filters by this name."""
 
     def filters(self) -> Table:
-        functions = (site, targets, prometheus, keepalived, is_backed_up)
+        functions = (site, node_apis, targets, keepalived, is_backed_up, is_same_key)
         return {f"ward_{function.__name__}": function for function in functions}

@@ -12,7 +12,13 @@
     name: prometheus-node-exporter
     enabled: true
     state: started
+  register: ward_exporter
   when: ward_is_scraped and 'node_exporter' not in ward_found.programs
+
+- name: Note that only Ward needs the exporter
+  ansible.builtin.include_tasks: mark.yml
+  vars: {ward_mark: prometheus-node-exporter.own}
+  when: ward_exporter is changed or 'prometheus-node-exporter' in ward_plan.packages
 
 - name: Write a backup now, and then daily
   ansible.builtin.shell: |

@@ -1,4 +1,7 @@
 ---
+- name: Import approvals.yml
+  ansible.builtin.import_tasks: approvals.yml
+
 - name: Register the collector
   ansible.builtin.command: >-
     {{ ward_as_operator }} collector register
@@ -7,14 +10,17 @@
   become: true
   become_user: "{{ ward_operator_user }}"
   changed_when: true
-  when: ward_service == 'collector'
+  when: ward_service == 'collector' and 'register the collector' not in ward_granted
 
 - name: Invite and enrol
+  vars:
+    ward_invitation: invite the {{ ward_service }} on {{ inventory_hostname }}
   block:
     - name: Invite the host
       ansible.builtin.command: >-
-        {{ ward_as_operator }} token add
-        {{ ward_plan.services[ward_service].invite | map('quote') | join(' ') }}
+        {{ ward_as_operator }}
+        {{ ward_plan.services[ward_service] | ward_invitation(inventory_hostname, ward_site)
+           | map('quote') | join(' ') }}
       delegate_to: "{{ ward_operator_host }}"
       become: true
       become_user: "{{ ward_operator_user }}"
@@ -23,6 +29,7 @@
       throttle: 5
       changed_when: true
       no_log: true
+      when: ward_invitation not in ward_granted
 
     # With these in place, an edge is not offered the cluster's copy, which a thief may have made.
     - name: Write the first settings of the gateway
@@ -42,7 +49,7 @@
           --token - --out {{ ward_home }} {{ ward_arguments | map('quote') | join(' ') }}
         stdin: "{{ ward_token.token }}"
       vars:
-        ward_token: "{{ ward_invited.stdout | from_json }}"
+        ward_token: "{{ (ward_granted.get(ward_invitation) or ward_invited.stdout) | from_json }}"
         ward_arguments: "{{ ward_plan.services[ward_service].enroll }}"
       register: ward_enrolled
       changed_when: true

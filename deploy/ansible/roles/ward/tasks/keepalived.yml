@@ -16,6 +16,7 @@
         {{ ward_keepalived.content | b64decode
            | ward_keepalived(ward_plan.pair, ward_floating_mac | bool) }}
       folders: []
+      unit_lines: []
       files: []
       wait_seconds: "{{ ward_wait_seconds }}"
       partner_problem: "{{ ward_restart_problem }}"

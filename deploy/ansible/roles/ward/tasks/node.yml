@@ -4,13 +4,17 @@
     backups={{ ward_backup_mount | quote }}/kms
     files=$(runuser -u ward -- ls -A "$backups") || exit
     if [ -n "$files" ]; then
-        echo "$backups has the backups of a cluster. Restore it: docs/operate/recovery.md" >&2
+        echo "$backups has the backups of a cluster. Restore it with restore.yml." >&2
         exit 1
     fi
     {{ ward_as_service }} init {{ ward_plan.services.node.enroll | map('quote') | join(' ') }} \
         --out {{ ward_home }}
   changed_when: true
-  when: ward_site.is_new and inventory_hostname == ward_site.member
+  when: ward_site.is_new and inventory_hostname == ward_site.member and not ward_is_restore
+
+- name: Restore the cluster
+  ansible.builtin.include_tasks: restore_node.yml
+  when: ward_site.is_new and inventory_hostname == ward_site.member and ward_is_restore
 
 - name: Join the cluster
   when: inventory_hostname != ward_site.member
@@ -47,5 +51,4 @@
   ansible.builtin.import_tasks: survey.yml
 
 - name: Add those of the inventory
-  ansible.builtin.set_fact:
-    ward_plan: "{{ ward_survey.stdout | from_json | ward_plan(ward_options, ward_site) }}"
+  ansible.builtin.import_tasks: plan.yml

@@ -36,13 +36,14 @@
 
     - name: Add rules and targets to them # noqa: risky-file-permissions (the file's mode stays)
       ansible.builtin.copy:
-        content: "{{ ward_present | ward_prometheus | to_nice_yaml(indent=2) }}"
+        content: "{{ ward_planned | to_nice_yaml(indent=2) }}"
         dest: "{{ ward_prometheus_config }}"
         backup: true
       vars:
         ward_present: "{{ ward_prometheus.content | b64decode | from_yaml }}"
+        ward_planned: "{{ ward_present | ward_prometheus(ward_mail is truthy) }}"
       no_log: true
-      when: ward_present | ward_prometheus != ward_present
+      when: ward_planned != ward_present
 
     # At every run, since the former one may have ended before this. A reload interrupts nothing.
     - name: Load the settings
@@ -54,3 +55,12 @@
         systemctl reload-or-restart prometheus
       register: ward_loaded
       changed_when: ward_loaded.stdout | length > 0
+
+    - name: Note that only Ward needs Prometheus
+      ansible.builtin.include_tasks: mark.yml
+      vars: {ward_mark: prometheus.own}
+      when: not ward_prometheus_file.stat.exists or 'enabled' in ward_loaded.stdout
+
+    - name: Mail the alerts
+      ansible.builtin.include_tasks: alertmanager.yml
+      when: ward_mail is truthy

@@ -22,6 +22,12 @@
       diff: false
       loop: "{{ ward_files }}"
 
+    - name: Give a new collector the data of the former one
+      ansible.builtin.include_tasks: collector_restore.yml
+      when:
+        - ward_service == 'collector' and 'collector' not in ward_found.enrolled
+        - ward_site.has_collector_backups
+
     - name: Give the service an identity
       ansible.builtin.include_tasks:
         file: "{{ 'node' if ward_service == 'node' else 'enroll' }}.yml"
@@ -45,6 +51,7 @@
         ward_request:
           settings: "{{ ward_plan.services[ward_service].text }}"
           folders: "{{ ward_plan.services[ward_service].folders }}"
+          unit_lines: "{{ ward_plan.services[ward_service].unit_lines | default([]) }}"
           files: "{{ ward_files | map(attribute='dest') | list }}"
           addresses: "{{ ward_plan.services[ward_service].addresses | default([]) }}"
           ops: "{{ ward_plan.services[ward_service].ops | default('') }}"
@@ -63,3 +70,7 @@
     - name: Schedule the backup of the collector
       ansible.builtin.include_tasks: collector_backup.yml
       when: ward_service == 'collector'
+
+    - name: Read the console's certificate
+      ansible.builtin.include_tasks: console_address.yml
+      when: ward_service == 'console'

@@ -1,36 +1,39 @@
 ---
-# With `nofail`, the host boots and serves devices without the share.
-- name: Add the share to /etc/fstab
-  ansible.builtin.lineinfile:
-    path: /etc/fstab
-    regexp: ^[^#\s]+\s+{{ ward_backup_mount | regex_escape }}\s
-    line: >-
-      {{ ward_backup_share.source }} {{ ward_backup_mount }} {{ ward_backup_share.type }}
-      {{ ward_backup_share.options | default('defaults') }},nofail 0 0
-  # The options may have a password.
-  no_log: true
-  when: ward_backup_share is mapping
+# Mounts `ward_share`, an entry of the plan's `shares`.
+- name: Let another host serve the share
+  ansible.builtin.include_tasks: share_host.yml
+  when: ward_share.host is truthy
 
-- name: Mount the share, and create its folders
-  ansible.builtin.shell: |
-    set -e
-    share={{ ward_backup_mount | quote }}
-    if ! mountpoint -q "$share"; then
-        install -d -m 755 "$share"
-        systemctl daemon-reload
-        mount "$share"
-        mountpoint "$share"
-    fi
-
-    # Some shares let only root create folders, and others refuse root.
-    for folder in "$share/kms" "$share/collector" "$share/upgrades"; do
-        runuser -u ward -- mkdir -p -m 700 "$folder" || test -d "$folder" ||
-            install -d -o ward -g ward -m 700 "$folder" || true
-        if ! runuser -u ward -- test -w "$folder"; then
-            echo "Let the uid $(id -u ward) write to $folder." >&2
+- name: Add the share to the host
+  when: ward_share.source is truthy
+  block:
+    - name: Stop at another share that was mounted by hand
+      ansible.builtin.shell: |
+        point={{ ward_share.point | quote }} source={{ ward_share.source | quote }}
+        found=$(findmnt --noheadings --output SOURCE --mountpoint "$point") || exit 0
+        if [ "${found%/}" != "${source%/}" ] && ! [ "$point" -ef "$source" ]; then
+            echo "$found is mounted at $point. Unmount it, or correct the inventory." >&2
             exit 1
         fi
-    done
+      changed_when: false
+      when: not ward_share.has_line
+
+    - name: Add the share to /etc/fstab
+      ansible.builtin.lineinfile:
+        path: /etc/fstab
+        regexp: ^[^#\s]+\s+{{ ward_share.point | regex_escape }}\s
+        line: "{{ ward_found | ward_fstab_line(ward_options, ward_site, ward_share.name) }}"
+      # The options may have a password.
+      no_log: true
+
+    - name: Write the timer that mounts a share which comes up late
+      ansible.builtin.template:
+        src: ward-mount.timer.j2
+        dest: /etc/systemd/system/{{ ward_share.timer }}
+        mode: "0644"
+
+- name: Mount the share, and create its folders
+  ansible.builtin.shell: "{{ lookup('template', 'mount.sh.j2') }}" # noqa: command-instead-of-shell
   # Otherwise one host may find a folder to which another has not yet given its owner.
   throttle: 1
   changed_when: true

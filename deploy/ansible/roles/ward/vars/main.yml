@@ -6,9 +6,16 @@ ward_as_operator: ward --output json {{ ward_operator_options }}
 ward_cluster_status: "{{ ward_as_service }} --data-dir /var/lib/ward/node/tls cluster status"
 
 ward_home: /var/lib/ward/{{ ward_service }}
+ward_records: /var/lib/ward-playbook
 ward_seal_file: /etc/ward/seal/root
 ward_is_scraped: "{{ ward_site.hosts[inventory_hostname].metrics is truthy }}"
 ward_writes_backups: "{{ 'nodes' in group_names or 'collector' in group_names }}"
+ward_is_restore: "{{ ward_began_as_restore is defined }}"
+ward_has_operator: >-
+  {{ ward_site.has_first_operator or '/var/lib/ward/node/operator' not in ward_operator_options }}
+ward_selected: "{{ query('inventory_hostnames', ansible_limit | default('all')) }}"
+# The answers to the commands of tasks/approvals.yml that have needed no approval.
+ward_granted: "{{ hostvars.localhost.ward_requested.granted | default({}) }}"
 
 ward_asks_for_partners: >-
   {{ ward_service == 'gateway' and 'boxes' not in group_names and not ward_restart_alone | bool }}
@@ -23,6 +30,7 @@ ward_options:
   uid: "{{ ward_uid | int }}"
   keep_days: "{{ ward_archive_keep_days }}"
   archive_dir: "{{ ward_archive_dir }}"
+  archive_copy: "{{ ward_archive_copy }}"
   backup_share: "{{ ward_backup_share }}"
   backup_mount: "{{ ward_backup_mount }}"
   server_networks: "{{ ward_server_networks }}"
@@ -35,3 +43,4 @@ ward_options:
   gateway: "{{ ward_gateway_settings }}"
   collector: "{{ ward_collector_settings }}"
   replace: "{{ ward_replace.split(',') }}"
+  is_restore: "{{ ward_is_restore }}"

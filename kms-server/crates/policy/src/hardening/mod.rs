@@ -13,6 +13,9 @@ pub const POLICY_ID: &str = "harden";
 /// line with the tag `// Cost: `, what it costs. `ward harden` reads this format.
 pub const RULES: &str = include_str!("rules.cedar");
 
+/// The rule that `--require-fingerprints` adds to [`RULES`], in their format (ADR 0120).
+pub const FINGERPRINT_RULE: &str = include_str!("fingerprints.cedar");
+
 /// A policy with this id records that a site accepts what its one administrator can do (ADR 0107).
 pub const SOLE_POLICY_ID: &str = "sole-administrator";
 

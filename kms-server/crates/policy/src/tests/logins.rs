@@ -12,6 +12,7 @@ fn with(text: &str) -> Engine {
 fn logged_in(change: impl FnOnce(&mut LoginAttributes)) -> Principal {
     let mut login = LoginAttributes {
         console: false,
+        by_link: false,
         listed: true,
         amr: vec!["pwd".into(), "otp".into()],
         acr: "gold".into(),

@@ -110,7 +110,7 @@ impl DeleteLoginProvider {
 pub(super) fn end_rights(context: &mut ApplyContext<'_>, person: &PersonRecord) {
     let index = context.index;
     let operator = &person.operator;
-    sessions::withdraw(context, operator);
+    sessions::withdraw_logins(context, operator);
     if index.has_key(operator) {
         return;
     }

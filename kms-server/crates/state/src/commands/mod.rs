@@ -20,6 +20,7 @@ mod authorities;
 mod backups;
 mod bindings;
 mod cluster;
+pub(crate) mod console_links;
 mod containment;
 mod destructions;
 mod device_lifecycle;
@@ -87,6 +88,7 @@ pub use backups::{AnnounceBackup, ChangeBackups};
 #[cfg(feature = "rehearse-upgrade")]
 pub use cluster::Rehearsal;
 pub use cluster::{FirstIdentity, Genesis, RaiseFormat, RemoveNode, SetArchiveFormat};
+pub use console_links::{CreateConsoleLink, RevokeConsoleLinks, UseConsoleLink};
 pub use containment::SERVICES_MAX;
 pub use containment::{
     AcknowledgeContainment, OrderContainment, SettleContainment, TightenContainment,
@@ -391,9 +393,15 @@ commands! {
     103 report_archive_end: ReportArchiveEnd(Box<ReportArchiveEnd>), 14, waits, none;
     /// Precedes each file that the leader writes to the target of backups.
     104 announce_backup: AnnounceBackup(AnnounceBackup), 14, waits, none;
+    /// Stores the hash of an operator's link for a console.
+    105 create_console_link: CreateConsoleLink(CreateConsoleLink), 14, waits, none;
+    /// Turns such a link into a session.
+    106 use_console_link: UseConsoleLink(UseConsoleLink), 14, waits, none;
+    /// Ends an operator's links and their sessions.
+    107 revoke_console_links: RevokeConsoleLinks(RevokeConsoleLinks), 14, urgent, none;
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    105 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    108 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -435,6 +443,9 @@ impl Command {
                 | Self::Login(_)
                 | Self::LinkedLogin(_)
                 | Self::Logout(_)
+                | Self::CreateConsoleLink(_)
+                | Self::UseConsoleLink(_)
+                | Self::RevokeConsoleLinks(_)
                 | Self::AnnounceGateway(_)
                 | Self::AcknowledgeContainment(_)
                 | Self::AcknowledgeByRun(_)

@@ -3,10 +3,11 @@
 use common::login::LoginKind;
 use serde::{Deserialize, Serialize};
 
+use super::console_links;
 use crate::context::ApplyContext;
 use crate::{
     ApprovalId, ApprovalRecord, Approver, Index, Outcome, PersonRecord, Record, RecordId, Refusal,
-    SessionState, SpkiHash,
+    SpkiHash,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,15 +18,21 @@ pub struct Logout {
 
 impl Logout {
     pub(super) fn apply(&self, context: &mut ApplyContext<'_>) -> Result<Outcome, Refusal> {
-        let person = context.index.person(&self.operator);
-        let mut person = person.ok_or(Refusal::IdentityUnknown)?.clone();
-        for session in &mut person.sessions {
-            if session.spki_sha256 == self.spki_sha256 && session.state == SessionState::Active {
-                session.state = SessionState::LoggedOut;
+        let index = context.index;
+        let key = &self.spki_sha256;
+
+        if index.link_session(&self.operator, key).is_some() {
+            console_links::log_out(context, &self.operator, key);
+        } else {
+            let person = index.person(&self.operator);
+            let mut person = person.ok_or(Refusal::IdentityUnknown)?.clone();
+            for session in &mut person.sessions {
+                session.log_out_if(key);
             }
+            put(context, person);
         }
+
         context.counters.identity_epoch += 1;
-        put(context, person);
         Ok(Outcome::Stored)
     }
 }
@@ -35,8 +42,14 @@ pub(super) fn put(context: &mut ApplyContext<'_>, person: PersonRecord) {
     context.writes.put(id, Record::Person(Box::new(person)));
 }
 
-/// Ends all sessions of an operator, if it has any.
+/// Ends all sessions and links of an operator, if it has any.
 pub(super) fn withdraw(context: &mut ApplyContext<'_>, operator: &str) {
+    console_links::withdraw(context, operator);
+    withdraw_logins(context, operator);
+}
+
+/// Ends those sessions of an operator that the provider has opened.
+pub(super) fn withdraw_logins(context: &mut ApplyContext<'_>, operator: &str) {
     let Some(former) = context.index.person(operator) else {
         return;
     };
@@ -50,6 +63,9 @@ pub(super) fn withdraw(context: &mut ApplyContext<'_>, operator: &str) {
 
 /// Ends all sessions when the time is set back to `to_ms`: their certificates would last longer.
 pub(super) fn set_time_back(context: &mut ApplyContext<'_>, to_ms: u64) {
+    for (operator, _) in context.index.all_console_links() {
+        console_links::withdraw(context, operator);
+    }
     for person in context.index.people() {
         let mut person = person.clone();
         person.withdraw_sessions();

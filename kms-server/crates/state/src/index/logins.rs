@@ -3,7 +3,8 @@
 use std::ops::Bound::{Included, Unbounded};
 
 use crate::{
-    IdentityState, Index, PersonRecord, ProviderRecord, Record, RecordId, Role, Session, SpkiHash,
+    ConsoleLink, IdentityState, Index, PersonRecord, ProviderRecord, Record, RecordId, Role,
+    Session, SpkiHash,
 };
 
 impl Index {
@@ -34,8 +35,47 @@ impl Index {
 
     /// The session with this key, also one that has ended; none for a key from an invitation.
     pub fn session(&self, operator: &str, spki_sha256: &SpkiHash) -> Option<&Session> {
-        let mut sessions = self.person(operator)?.sessions.iter();
+        let mut logins = self
+            .person(operator)
+            .into_iter()
+            .flat_map(|it| &it.sessions);
+        let login = logins.find(|session| session.spki_sha256 == *spki_sha256);
+        login.or_else(|| self.link_session(operator, spki_sha256))
+    }
+
+    /// As [`Self::session`], among those that links have opened.
+    pub fn link_session(&self, operator: &str, spki_sha256: &SpkiHash) -> Option<&Session> {
+        let links = self.console_links(operator)?.iter();
+        let mut sessions = links.filter_map(|link| link.session.as_ref());
         sessions.find(|session| session.spki_sha256 == *spki_sha256)
+    }
+
+    /// `None` if the operator has never made one.
+    pub fn console_links(&self, operator: &str) -> Option<&[ConsoleLink]> {
+        let Record::ConsoleLinks(found) = self.get(&RecordId::ConsoleLinks(operator.to_owned()))?
+        else {
+            return None;
+        };
+        Some(found)
+    }
+
+    /// The links of each operator who has ever made one.
+    pub fn all_console_links(&self) -> impl Iterator<Item = (&str, &[ConsoleLink])> {
+        self.range((Included(RecordId::ConsoleLinks(String::new())), Unbounded))
+            .map_while(|entry| {
+                let (RecordId::ConsoleLinks(operator), Record::ConsoleLinks(links)) = entry else {
+                    return None;
+                };
+                Some((operator.as_str(), links.as_slice()))
+            })
+    }
+
+    /// The link with this secret, also a used one, and the operator who has made it.
+    pub fn console_link(&self, secret_sha256: &[u8; 32]) -> Option<(&str, &ConsoleLink)> {
+        self.all_console_links().find_map(|(operator, links)| {
+            let link = links.iter().find(|it| it.secret_sha256 == *secret_sha256)?;
+            Some((operator, link))
+        })
     }
 
     /// Whether the provider's settings list a subject for this operator.

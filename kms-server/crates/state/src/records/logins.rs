@@ -108,7 +108,29 @@ pub struct PersonLink {
     pub is_id_older: bool,
 }
 
-/// One certificate from a login.
+/// A link with which a console gets one session of an operator who has a key (ADR 0120).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConsoleLink {
+    pub secret_sha256: [u8; 32],
+    /// The last moment at which it can be used.
+    pub expires_ms: u64,
+    /// That of its session.
+    pub lifetime_ms: u64,
+    /// `None` until it is used.
+    pub session: Option<Session>,
+}
+
+impl ConsoleLink {
+    /// Whether it can still be used, or its session is open.
+    pub fn is_live(&self, now_ms: u64) -> bool {
+        match &self.session {
+            Some(session) => session.is_open(now_ms),
+            None => now_ms <= self.expires_ms,
+        }
+    }
+}
+
+/// One certificate from a login or a link.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub spki_sha256: SpkiHash,
@@ -125,6 +147,12 @@ pub struct Session {
 impl Session {
     pub fn is_open(&self, now_ms: u64) -> bool {
         self.state == SessionState::Active && now_ms <= self.ends_ms
+    }
+
+    pub(crate) fn log_out_if(&mut self, spki_sha256: &SpkiHash) {
+        if self.spki_sha256 == *spki_sha256 && self.state == SessionState::Active {
+            self.state = SessionState::LoggedOut;
+        }
     }
 }
 

@@ -243,6 +243,8 @@ pub enum RecordId {
     ArchiveEnd([u8; 16]),
     /// The latest state that a leader has set out to write to the target of backups.
     AnnouncedBackup,
+    /// The links that an operator has made for consoles, by the operator's id.
+    ConsoleLinks(String),
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -391,6 +393,8 @@ pub enum Record {
     ArchiveEnd(Box<ArchiveEnd>),
     /// A log index.
     AnnouncedBackup(u64),
+    /// Oldest first.
+    ConsoleLinks(Vec<logins::ConsoleLink>),
 }
 
 impl RecordId {
@@ -458,7 +462,7 @@ macro_rules! sealed_field {
             | Record::GatewaySettings(_) | Record::UnarchivedSince(_)
             | Record::Hold(_) | Record::Archive(_) | Record::WrittenArchive(_)
             | Record::Schedule(_) | Record::AcceptedLoss(_) | Record::ArchiveEnd(_)
-            | Record::AnnouncedBackup(_)
+            | Record::AnnouncedBackup(_) | Record::ConsoleLinks(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)

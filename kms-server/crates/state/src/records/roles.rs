@@ -15,6 +15,12 @@ impl OperatorRoles {
         self.0 & bit(role) != 0
     }
 
+    /// Those of them that the built-in policies let approve.
+    #[must_use]
+    pub fn approving(self) -> Self {
+        Self(self.0 & (bit(OperatorRole::Administrator) | bit(OperatorRole::Security)))
+    }
+
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }

@@ -11,6 +11,7 @@ use envelope::segment::{segment_name, sequence_of};
 use super::work::UploadWorker;
 use crate::maintenance::upload_record::{FileKind, UploadRecord};
 use crate::reader::{Deletions, Index, STORE_FILE, stored_name, stored_sequence_of};
+use crate::writer::StoreLocation;
 
 impl UploadWorker {
     /// Reads the records of uploads, compares them with the store, and writes the store's settings
@@ -61,7 +62,16 @@ impl UploadWorker {
                 "segments exist only in another store: copy their files to this one, and restart"
             );
         }
-        let text = toml::to_string(&self.settings.store).map_err(io::Error::other)?;
+        self.note_store()
+    }
+
+    /// Tells readers where they find the segments that are moved. None is moved to a folder.
+    fn note_store(&self) -> io::Result<()> {
+        let StoreLocation::S3(settings) = &self.settings.store else {
+            return Ok(());
+        };
+
+        let text = toml::to_string(settings).map_err(io::Error::other)?;
         let path = self.segments.dir().join(STORE_FILE);
         if fs::read(&path).ok().as_deref() != Some(text.as_bytes()) {
             sys::file::write_atomic(&path, text.as_bytes(), 0o600)?;
@@ -212,7 +222,7 @@ impl UploadWorker {
         let name = segment_name(sequence);
         let message = format!(
             "{} has another segment {name} than this archive: it belongs to another one, or \
-             this folder was restored from an older copy; give this one a url of its own",
+             this folder was restored from an older copy; give this one a url or folder of its own",
             self.store
         );
         io::Error::new(io::ErrorKind::AlreadyExists, message)

@@ -13,6 +13,7 @@
 
 mod claim;
 mod evict;
+mod folder;
 mod metrics;
 mod put;
 mod remove;
@@ -25,12 +26,25 @@ mod work;
 use std::io;
 use std::sync::Arc;
 
+pub use folder::FolderStore;
 pub use target::UploadTarget;
 use work::UploadWorker;
 
 use crate::maintenance::RunningJob;
 use crate::maintenance::retention::ClockCheck;
-use crate::writer::{SegmentFolder, UploadSettings};
+use crate::reader::S3Store;
+use crate::writer::{SegmentFolder, StoreLocation, UploadSettings};
+
+/// The store at `location`. Nothing is contacted yet.
+///
+/// # Errors
+/// Its URL is malformed.
+pub fn open(location: StoreLocation) -> io::Result<Arc<dyn UploadTarget>> {
+    Ok(match location {
+        StoreLocation::S3(settings) => Arc::new(S3Store::new(settings).map_err(io::Error::other)?),
+        StoreLocation::Folder(settings) => Arc::new(FolderStore::new(settings)),
+    })
+}
 
 /// Starts the job. Nothing is removed from this disk while `clock_is_right` denies it.
 pub fn start(

@@ -76,7 +76,7 @@ impl UploadWorker {
             tracing::warn!(
                 files = repeated,
                 "files have vanished from {}, and are uploaded again; check who deletes there, and \
-                 that the bucket has no expiry",
+                 that no rule of the store does",
                 self.store
             );
         }

@@ -149,6 +149,9 @@ impl UploadWorker {
         let Some(sequence) = self.left.pop_front() else {
             // Last: it names segments that are there by now.
             self.upload_ledger()?;
+            if !self.has_failed {
+                self.report_success();
+            }
             return Ok(false);
         };
         let done = self.upload(sequence);
@@ -183,8 +186,7 @@ impl UploadWorker {
     /// Begins a pass over all closed segments.
     fn begin_pass(&mut self, open: &OpenSegments) -> io::Result<()> {
         if !std::mem::take(&mut self.has_failed) {
-            metrics::failing(false);
-            self.last_error = None;
+            self.report_success();
         }
 
         self.find_vanished()?;
@@ -334,8 +336,16 @@ impl UploadWorker {
         written.map_or(0.0, |written| now.saturating_sub(written).as_secs_f64())
     }
 
+    fn report_success(&mut self) {
+        metrics::failing(false);
+        self.segments.set_upload_fault(None);
+        self.last_error = None;
+    }
+
     fn report_error(&mut self, error: &io::Error) {
         metrics::failing(true);
+        let sentence = format!("the archive's copy is not kept up to date: {error}");
+        self.segments.set_upload_fault(Some(sentence));
         self.has_failed = true;
         let text = error.to_string();
         if self.last_error.as_ref() != Some(&text) {

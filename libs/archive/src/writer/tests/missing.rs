@@ -234,6 +234,24 @@ fn a_copy_that_has_replaced_the_archive_stays_a_fault_after_a_restart() {
 }
 
 #[test]
+fn a_folder_with_other_inodes_and_every_message_is_the_archive_after_a_restart() {
+    for format in FORMATS {
+        let mut rig = used(format);
+        send(&rig, 1);
+        let remounted = rig.path().with_extension("remounted");
+        copy_dir(&rig.path(), &remounted);
+
+        unmount(&rig);
+        fs::rename(remounted, rig.path()).unwrap();
+        send(&rig, 2);
+        wait_for_fault(&rig, "restart the gateway");
+
+        rig.restart();
+        check_messages(&rig, &[0, 1, 2], 0);
+    }
+}
+
+#[test]
 fn each_series_of_the_spool_follows_its_own_in_the_archive() {
     let rig = used(FORMAT_2);
     unmount(&rig);

@@ -5,6 +5,7 @@ use std::io;
 #[derive(Clone, Copy)]
 pub(crate) struct Message<'a> {
     pub(crate) kind: u16,
+    pub(crate) flags: u16,
     pub(crate) body: &'a [u8],
 }
 
@@ -19,6 +20,7 @@ impl<'a> Message<'a> {
             let length = u32::from_ne_bytes(field(datagram, 0)?) as usize;
             let message = Self {
                 kind: u16::from_ne_bytes(field(datagram, 4)?),
+                flags: u16::from_ne_bytes(field(datagram, 6)?),
                 body: datagram.get(HEADER_BYTES..length)?,
             };
             datagram = after(datagram, length);
@@ -40,13 +42,13 @@ impl<'a> Message<'a> {
         })
     }
 
-    pub(crate) fn encode(self, flags: u16) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         let length = (HEADER_BYTES + self.body.len()) as u32;
         let sequence_and_port = [0; 8];
         [
             length.to_ne_bytes().as_slice(),
             &self.kind.to_ne_bytes(),
-            &flags.to_ne_bytes(),
+            &self.flags.to_ne_bytes(),
             &sequence_and_port,
             self.body,
         ]

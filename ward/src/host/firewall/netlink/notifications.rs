@@ -258,7 +258,8 @@ mod tests {
         ] {
             let body = &nftables::request(table).unwrap();
             let mut transaction = Transaction::default();
-            let mut add = |kind| transaction.add(Message { kind, body });
+            let flags = 0;
+            let mut add = |kind| transaction.add(Message { kind, flags, body });
             assert_eq!(kinds.map(&mut add).concat(), []);
 
             let expected = change.map(|it| Notification::Rules(Part::Table(table.into()), it));

@@ -5,6 +5,7 @@ mod beginning;
 mod crashes;
 mod damaged;
 mod deleting;
+mod folder;
 mod moving;
 mod reading;
 mod real;
@@ -29,7 +30,7 @@ use crate::maintenance::retention::tests::{archived, expire_after_days, files, r
 use crate::maintenance::upload_record::FileKind;
 use crate::reader::{Archive, Filter, Part, Store, StoreSettings, StructureReport};
 use crate::writer::tests::fixture::{TestArchive, block_on};
-use crate::writer::{RetentionRules, UploadSettings};
+use crate::writer::{RetentionRules, StoreLocation, UploadSettings};
 
 const URL: &str = "s3://ward/core-1";
 
@@ -200,7 +201,7 @@ fn worker_with_clock(
         ..StoreSettings::default()
     };
     let settings = UploadSettings {
-        store: settings,
+        store: StoreLocation::S3(settings),
         local_retention: days.map(|days| Duration::from_millis(days * DAY_MS)),
     };
     let segments = rig.running().segments();

@@ -85,7 +85,7 @@ fn jobs_end_soon_after_they_are_stopped() {
     let rig = archived(RetentionRules::default(), &["mon-1"]);
     let store = Memory::new();
     let settings = UploadSettings {
-        store: StoreSettings::default(),
+        store: StoreLocation::S3(StoreSettings::default()),
         local_retention: None,
     };
     let segments = rig.running().segments();

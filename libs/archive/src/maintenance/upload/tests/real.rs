@@ -14,7 +14,7 @@ use crate::writer::tests::fixture::message;
 /// The upload job with the server's prefix `core-1`.
 fn uploading(rig: &TestArchive, store: Arc<S3Store>, server: &S3Server) -> UploadWorker {
     let settings = UploadSettings {
-        store: server.settings("core-1"),
+        store: StoreLocation::S3(server.settings("core-1")),
         local_retention: Some(Duration::from_millis(30 * DAY_MS)),
     };
     let segments = rig.running().segments();
