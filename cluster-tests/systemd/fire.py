@@ -17,6 +17,9 @@ from package import REPOSITORY, build_release
 from processes import require, run, wait_until
 
 EDGE = "10.20.0.4"
+FORMER_COPY = "/srv/ward-copy/archives/core-1"
+ADOPTED = "/var/lib/ward/gateway/former"
+NOT_COPIED = "has only uploaded segments"
 EXPORT = "archive export --out opened --format readable --reason fire"
 
 
@@ -48,6 +51,7 @@ class Fire:
         self._restore()
         self._check_site()
         self._check_archive()
+        self._adopt_archive()
 
     def _connect_device(self) -> None:
         site = self._site
@@ -152,10 +156,31 @@ class Fire:
         bodies = [path.read_bytes() for path in Path("opened").rglob("*") if path.is_file()]
         found = {int(it) for body in bodies for it in re.findall(rb"\|(\d{9})\|P\|", body)}
         require(len(found) == self._copied > 0, f"all {self._copied} copied messages open")
-        require("lacks the newest segments" in opened, "and the rest is named")
+        require(NOT_COPIED in opened, "and the rest is named")
+        require("adopt the copy" in self._output, "nothing advises to give the copy up")
 
         output = self._play_restore("restored")
         require("has the data of a node" in output, "a restored site is not restored again")
+
+    def _adopt_archive(self) -> None:
+        """As docs/operate/recovery.md describes it."""
+        site = self._site
+        site.hosts["kms-2"].shell(f"runuser -u ward -- cp -r {FORMER_COPY} {ADOPTED}")
+
+        register = json.loads(self._ward("alice", "archive register"))["archives"]
+        (name,) = [archive["name"] for archive in register if archive["state"] == "former"]
+        declare = f"archive declare-lost {name} --reason fire --yes"
+        (request,) = re.findall(r"ward approve (\w+)", self._ward("alice", declare, True))
+        self._ward("bob", f"approve {request} --yes")
+        self._ward("alice", declare)
+
+        adopt = {"dir": ADOPTED, "store": {"folder": FORMER_COPY}, "accept_loss": True}
+        site.groups["cores"]["kms-2"]["ward_gateway_settings"]["archive"]["adopt"] = [adopt]
+        site.play("adopt", self._release, "site.yml", "--limit=kms-2")
+
+        wait_until("it is adopted", lambda: '"adopted"' in self._ward("alice", "archive register"), 2)
+        wait_until("all is well", lambda: self._ward("alice", "cluster status --check"), 3)
+        print("ok: the new core adopts the copy, and `--check` passes")
 
     def _messages_in(self, folder: str) -> int:
         listing = run(self._program, "--archive-dir", folder, "archive", "list")

@@ -156,7 +156,8 @@ class Pilot:
     def _check_removed(self) -> None:
         remains = """
             systemctl list-units --all --plain --no-legend --state=active 'ward*' 'prometheus*'
-            grep ward /etc/fstab /proc/mounts /etc/prometheus/prometheus.yml || true
+            grep ward /etc/fstab /etc/prometheus/prometheus.yml || true
+            findmnt --noheadings --types fuse.sshfs || true
             ls /usr/bin/ward /etc/ssh/sshd_config.d/ward* 2> /dev/null || true"""
         left = "".join(host.shell(remains) for host in self._site.hosts.values())
         require(not left, f"no unit, mount, rule or program is left{left}")

@@ -11,7 +11,7 @@ use futures::future::LocalBoxFuture;
 use kms_client::Client;
 use net::identity::IdentityDir;
 
-use crate::arguments::GlobalOptions;
+use crate::arguments::{DATA_DIR, GlobalOptions};
 use crate::error::{Failure, Reason};
 use crate::node_names::NodeNames;
 use crate::{protected_key, runtime};
@@ -134,6 +134,8 @@ pub(crate) fn permanent_identity(dir: &Path) -> Result<Option<IdentityDir>, Fail
 fn is_there(path: &Path) -> Result<bool, Failure> {
     match path.try_exists() {
         Err(error) if error.kind() == ErrorKind::NotADirectory => Ok(false),
+        // `sudo -u ward` stays in the caller's home folder, which is private on Debian 13.
+        Err(_) if path.starts_with(DATA_DIR) && Path::new(".").try_exists().is_err() => Ok(false),
         there => there
             .map_err(|error| Failure::io(format!("cannot look for {}", path.display()), &error)),
     }

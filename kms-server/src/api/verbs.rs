@@ -417,7 +417,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 148);
+        assert_eq!(paths.len(), 151);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

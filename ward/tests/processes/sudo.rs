@@ -1,6 +1,6 @@
 //! What root writes into the folder of a service's user, and what `--check` reports about it.
 
-use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::Path;
 use std::process::Command;
 
@@ -50,4 +50,23 @@ fn assert_owned(path: &Path) {
     for entry in path.read_dir().into_iter().flatten() {
         assert_owned(&entry.unwrap().path());
     }
+}
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_private_home_folder_of_the_caller_hides_no_data_directory() {
+    if !rustix::process::geteuid().is_root() {
+        return testkit::skip("a command after sudo (needs root)");
+    }
+    let home = tempfile::tempdir_in("/tmp").unwrap();
+    std::fs::set_permissions(home.path(), PermissionsExt::from_mode(0o700)).unwrap();
+
+    let as_user = [format!("--reuid={USER}"), format!("--regid={USER}")];
+    let mut ward = Command::new("setpriv");
+    ward.args(as_user)
+        .args(["--clear-groups", WARD, "key", "list"]);
+    let output = ward.env_remove("WARD_HOME").current_dir(&home).output();
+
+    let printed = String::from_utf8(output.unwrap().stderr).unwrap();
+    assert!(printed.contains("NO_CLUSTER"), "{printed}");
 }

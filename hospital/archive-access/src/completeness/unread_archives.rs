@@ -33,7 +33,7 @@ impl UnreadArchives {
     /// Adds the archives that are read in a store, and not in their folder too.
     pub fn add_stores(&mut self, archives: &[Archive]) {
         let in_folder: Vec<_> = folders(archives).map(|(id, _)| id).collect();
-        for archive in archives.iter().filter(|it| it.is_in_store()) {
+        for archive in archives.iter().filter(|it| it.is_only_uploaded()) {
             if id_of(archive).is_none_or(|id| !in_folder.contains(&id)) {
                 self.add(Cause::Store, only_uploaded(archive));
             }
@@ -266,7 +266,7 @@ fn not_read(archive: &ArchiveStatus, successor: Option<&Archive>) -> String {
 
 /// The archives that are read in a folder, and have a ledger.
 fn folders(archives: &[Archive]) -> impl Iterator<Item = (ArchiveId, &Archive)> {
-    let folders = archives.iter().filter(|it| !it.is_in_store());
+    let folders = archives.iter().filter(|it| !it.is_only_uploaded());
     folders.filter_map(|archive| Some((id_of(archive)?, archive)))
 }
 

@@ -89,8 +89,11 @@ fn former_location(index: &Index, archive: &KnownArchive) -> String {
     let gateway_id = &archive.gateway_id;
     let written_id = index.written_archive(gateway_id);
     let written_id = written_id.filter(|id| *id != known.archive_id);
-    let is_replaced = !known.folder.is_empty()
-        && written_id.is_some_and(|id| index.archive_location(id).folder == known.folder);
+    let is_replaced = written_id.is_some_and(|id| {
+        let written = index.archive_location(id);
+        let has_own_copy = !known.store.is_empty() && known.store != written.store;
+        !known.folder.is_empty() && written.folder == known.folder && !has_own_copy
+    });
 
     let location = if known.store.is_empty() {
         known.folder

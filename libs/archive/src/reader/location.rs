@@ -262,3 +262,6 @@ pub(super) fn malformed(path: &Path, error: FormatError) -> Error {
 
 /// The name of the folder that a gateway writes while its archive is missing.
 pub(crate) const SPOOL: &str = "archive-spool";
+
+/// The empty file by which readers know a folder that is an archive's store.
+pub(crate) const UPLOADED: &str = "uploaded";

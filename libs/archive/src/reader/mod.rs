@@ -87,6 +87,7 @@ pub use ledger::{LEDGER, Ledger};
 pub use list::Objects;
 #[cfg(feature = "writer")]
 pub(crate) use location::SPOOL;
+pub(crate) use location::UPLOADED;
 pub use location::{has_segment, segments_in, stored_name, stored_sequence_of};
 #[cfg(feature = "writer")]
 pub(crate) use newest_segments::header_of;
@@ -205,6 +206,15 @@ impl Archive {
     #[must_use]
     pub fn is_in_store(&self) -> bool {
         matches!(self.files, ArchiveLocation::Store(_))
+    }
+
+    /// Whether it has only what a gateway has uploaded, and so none of the open segments: it is
+    /// [in a store](Self::in_store), or a folder that a gateway has used as one.
+    #[must_use]
+    pub fn is_only_uploaded(&self) -> bool {
+        // A gateway that has taken such a folder for its own archive has given it an id.
+        let is_copy = |dir: &Path| dir.join(UPLOADED).exists() && !dir.join("archive.id").exists();
+        self.dir().is_none_or(is_copy)
     }
 
     /// Its folder; `None` if it was opened [in a store](Self::in_store).

@@ -87,6 +87,6 @@ async fn completeness(
         missing: missing.collect(),
         gaps: statement.count(Cause::Gap) + omissions,
         lacks_payloads: omissions > 0,
-        is_only_uploaded: archives.iter().any(Archive::is_in_store),
+        is_only_uploaded: archives.iter().any(Archive::is_only_uploaded),
     })
 }

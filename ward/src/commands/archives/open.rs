@@ -16,7 +16,7 @@ use crate::output::print_note;
 /// As [`only`], with a warning of what a store may lack.
 pub(super) fn archive(global: &GlobalOptions) -> Result<Archive, Failure> {
     let archive = only(global)?;
-    if archive.is_in_store() {
+    if archive.is_only_uploaded() {
         print_note(format_args!("warning: {}", only_uploaded(&archive)));
     }
     Ok(archive)

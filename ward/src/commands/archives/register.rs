@@ -75,15 +75,21 @@ async fn periods_without_device(client: &Client, archive: &RegisteredArchive) ->
 /// What to do about a former archive in whose folder its gateway writes another one.
 fn replacement(archive: &RegisteredArchive, all: &[RegisteredArchive]) -> Option<String> {
     let is_former = archive.state == ArchiveState::Former;
-    let folder = &archive.location.as_ref().filter(|_| is_former)?.folder;
+    let former = archive.location.as_ref().filter(|_| is_former)?;
     let written = all.iter().find(|other| {
         other.state == ArchiveState::Written
             && other.gateway_id == archive.gateway_id
-            && other
-                .location
-                .as_ref()
-                .is_some_and(|it| it.folder == *folder)
+            && (other.location.as_ref()).is_some_and(|it| it.folder == former.folder)
     })?;
+
+    let store = &former.store;
+    let has_own_copy = (written.location.as_ref()).is_some_and(|it| it.store != *store);
+    if has_own_copy && !store.is_empty() {
+        return Some(format!(
+            "{} now writes another archive in its folder. Let a core adopt the copy in {store}",
+            written.name
+        ));
+    }
 
     Some(format!(
         "{} now writes its folder, and counts the records that are still there. Unless another \

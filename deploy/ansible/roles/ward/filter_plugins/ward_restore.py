@@ -44,9 +44,11 @@ def shares_needed(backup: str) -> int:
 
 
 def seal_requests(status: str) -> Table:
-    """Takes the output of `ward seal status`. A restore with shares adds a second seal file."""
-    files = [seal for seal in json.loads(status)["seals"] if seal["name"].startswith("file:")]
-    return {"replace the lost seal file": ["seal", "rotate", "file"]} if len(files) > 1 else {}
+    """Takes the output of `ward seal status`. A restore with shares has added a new seal file."""
+    files = [seal for seal in json.loads(status)["seals"] if seal["kind"] == "file"]
+    has_new_file = any(seal["opens_at"] for seal in files)
+    lost = [seal["name"] for seal in files if has_new_file and not seal["opens_at"]]
+    return {f"remove the lost seal {name}": ["seal", "remove", name] for name in lost}
 
 
 class FilterModule:

@@ -1,19 +1,19 @@
 ---
-- name: Find an Alertmanager that others have set up # noqa: risky-shell-pipe (a missing file is empty)
-  ansible.builtin.shell: |
-    settings=/etc/prometheus/alertmanager.yml
-    if grep -qs "^# Written by Ward's playbook" $settings; then
-        echo ours
-    elif ! command -v prometheus-alertmanager > /dev/null; then
-        [ -n "$(ss -Hltn 'sport = 9093')" ] && echo foreign || echo missing
-    else
-        # Unless they are missing, or as Debian's package has them.
-        shipped=$(dpkg-query --show --showformat='${Conffiles}' prometheus-alertmanager)
-        case $shipped in
-            *"$(md5sum < $settings | cut -c -32)"*) ;;
-            *) echo foreign ;;
-        esac
-    fi
+- name: Find an Alertmanager that others have set up # noqa: risky-shell-pipe (the file exists)
+  ansible.builtin.shell:
+    cmd: |
+      settings=/etc/prometheus/alertmanager.yml
+      if grep -qs "^# Written by Ward's playbook" $settings; then
+          echo ours
+      elif ! command -v prometheus-alertmanager > /dev/null; then
+          [ -n "$(ss -Hltn 'sport = 9093')" ] && echo foreign || echo missing
+      elif [ -e $settings ]; then
+          # The digests of the files that the package has installed.
+          case $(dpkg-query --show --showformat='${Conffiles}' prometheus-alertmanager) in
+              *"$(md5sum < $settings | cut -c -32)"*) ;;
+              *) echo foreign ;;
+          esac
+      fi
   register: ward_alertmanager
   changed_when: false
 

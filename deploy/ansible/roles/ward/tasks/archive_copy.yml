@@ -18,10 +18,10 @@
       ansible.builtin.import_tasks: share.yml
 
     - name: Read which copies the share has
-      ansible.builtin.import_tasks: survey.yml
+      ansible.builtin.include_tasks: survey.yml
 
-- name: Choose a folder that no former archive uses
-  ansible.builtin.import_tasks: plan.yml
+    - name: Choose a folder that no former archive uses
+      ansible.builtin.import_tasks: plan.yml
 
 - name: Create the folder of this archive's copy
   ansible.builtin.command: runuser -u ward -- mkdir -p -m 700 {{ ward_plan.new_copy | quote }}

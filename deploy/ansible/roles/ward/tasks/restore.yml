@@ -58,7 +58,7 @@
         - name: Import approvals.yml
           ansible.builtin.import_tasks: approvals.yml
 
-        - name: Make the new seal file the only one
+        - name: Remove it, which also replaces the root key
           ansible.builtin.command: "{{ ward_as_operator }} {{ item.value | join(' ') }}"
           loop: "{{ ward_further_requests | dict2items }}"
           delegate_to: "{{ ward_operator_host }}"

@@ -44,9 +44,9 @@
         - name: Restore with the shares
           ansible.builtin.command:
             cmd: "{{ ward_restore }} --shares"
-            stdin: >-
-              {{ lookup('file', ward_shares_file) if ward_shares_file
-                 else ward_typed.results | map(attribute='user_input') | join('\n') }}
+            stdin: "{{ lookup('file', ward_shares_file) if ward_shares_file else ward_lines }}"
+          vars:
+            ward_lines: "{{ ward_typed.results | map(attribute='user_input') | join('\n') }}"
           register: ward_with_shares
           changed_when: true
           failed_when: false

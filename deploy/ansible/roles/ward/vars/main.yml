@@ -1,6 +1,6 @@
 ---
 ward_version: "{{ lookup('file', ward_release ~ '/VERSION') }}"
-ward_as_service: runuser -u ward -- /usr/bin/ward --output json
+ward_as_service: runuser -u ward -- env --chdir=/ /usr/bin/ward --output json
 ward_as_operator: ward --output json {{ ward_operator_options }}
 # A node's own identity needs no person, and works after `ward harden`.
 ward_cluster_status: "{{ ward_as_service }} --data-dir /var/lib/ward/node/tls cluster status"

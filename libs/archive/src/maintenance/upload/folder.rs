@@ -17,7 +17,7 @@ use sys::disk::Space;
 use sys::store_thread::{OnStore, StoreThread, is_timeout};
 
 use super::target::UploadTarget;
-use crate::reader::{Part, Store};
+use crate::reader::{Part, Store, UPLOADED};
 use crate::writer::FolderSettings;
 
 #[derive(Debug)]
@@ -47,8 +47,16 @@ impl FolderStore {
     /// What would prevent the upload of a segment, with what to do.
     pub fn probe(&self) -> io::Result<()> {
         let name = format!("probe-{}", process::id());
-        self.create(&name, b"probe".to_vec())?;
+        self.write_new(&name, b"probe".to_vec())?;
         self.remove(&name)
+    }
+
+    fn write_new(&self, name: &str, bytes: Vec<u8>) -> io::Result<()> {
+        self.check_space(bytes.len() as u64)?;
+
+        let upload = self.begin(name)?;
+        self.append(&upload, bytes)?;
+        self.finish(&upload, name, sys::file::rename_new)
     }
 
     /// Runs `work` with the folder's path. `NotFound` is returned only for a file in the folder.
@@ -157,11 +165,10 @@ impl Store for FolderStore {
 
 impl UploadTarget for FolderStore {
     fn create(&self, name: &str, bytes: Vec<u8>) -> io::Result<()> {
-        self.check_space(bytes.len() as u64)?;
-
-        let upload = self.begin(name)?;
-        self.append(&upload, bytes)?;
-        self.finish(&upload, name, sys::file::rename_new)
+        if !self.call(|dir| dir.join(UPLOADED).try_exists())? {
+            self.write_new(UPLOADED, Vec::new())?;
+        }
+        self.write_new(name, bytes)
     }
 
     fn put_file(&self, name: &str, file: &File, length: u64) -> io::Result<()> {

@@ -34,6 +34,7 @@ fn copier(rig: &TestArchive, dir: &Path, reserve_bytes: u64) -> UploadWorker {
 
 fn copied_devices(rig: &TestArchive, dir: &Path) -> Vec<String> {
     let copy = Archive::open(dir).unwrap();
+    assert!(copy.is_only_uploaded() && !rig.reader().is_only_uploaded());
     verified_structure(&copy);
     devices(rig, &copy)
 }
