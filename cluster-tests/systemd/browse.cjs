@@ -9,6 +9,7 @@ async function browse(link, device) {
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
 
   await page.goto(link);
+  await page.getByRole("button", { name: "Open the console" }).click();
   await page.getByRole("link", { name: "Devices", exact: true }).first().click();
   await page.getByRole("link", { name: device }).first().waitFor();
 

@@ -19,7 +19,7 @@ from processes import require, run, wait_until
 EDGE = "10.20.0.4"
 FORMER_COPY = "/srv/ward-copy/archives/core-1"
 ADOPTED = "/var/lib/ward/gateway/former"
-NOT_COPIED = "has only uploaded segments"
+NOT_COPIED = "was not copied before the gateway ended"
 EXPORT = "archive export --out opened --format readable --reason fire"
 
 
@@ -167,20 +167,27 @@ class Fire:
         site = self._site
         site.hosts["kms-2"].shell(f"runuser -u ward -- cp -r {FORMER_COPY} {ADOPTED}")
 
+        adopt = {"dir": ADOPTED, "store": {"folder": FORMER_COPY}, "accept_loss": True}
+        site.groups["cores"]["kms-2"]["ward_gateway_settings"]["archive"]["adopt"] = [adopt]
+        tolerated = '--extra-vars={"ward_tolerated_faults": ["ADOPTION_FAILED"]}'
+        site.play("adopt", self._release, "site.yml", "--limit=kms-2", tolerated)
+
         register = json.loads(self._ward("alice", "archive register"))["archives"]
         (name,) = [archive["name"] for archive in register if archive["state"] == "former"]
         declare = f"archive declare-lost {name} --reason fire --yes"
         (request,) = re.findall(r"ward approve (\w+)", self._ward("alice", declare, True))
+        shown = self._ward("bob", f"approval show {request}")
+        require(f"its copy in {FORMER_COPY}" in shown, "the approver reads what is given up")
         self._ward("bob", f"approve {request} --yes")
         self._ward("alice", declare)
-
-        adopt = {"dir": ADOPTED, "store": {"folder": FORMER_COPY}, "accept_loss": True}
-        site.groups["cores"]["kms-2"]["ward_gateway_settings"]["archive"]["adopt"] = [adopt]
-        site.play("adopt", self._release, "site.yml", "--limit=kms-2")
 
         wait_until("it is adopted", lambda: '"adopted"' in self._ward("alice", "archive register"), 2)
         wait_until("all is well", lambda: self._ward("alice", "cluster status --check"), 3)
         print("ok: the new core adopts the copy, and `--check` passes")
+
+        gaps = f"runuser -u ward -- ward --archive-dir {ADOPTED} archive gaps 2>&1"
+        wait_until("a gap is recorded", lambda: "unclean-stop" in site.hosts["kms-2"].shell(gaps), 2)
+        print("ok: what was not copied is a gap")
 
     def _messages_in(self, folder: str) -> int:
         listing = run(self._program, "--archive-dir", folder, "archive", "list")

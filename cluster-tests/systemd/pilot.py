@@ -47,6 +47,7 @@ class Pilot:
         self._check_copy()
         self._switch_off_edge()
         self._switch_off_first_host()
+        self._break_helpers()
         self._grow()
         self._remove()
 
@@ -93,6 +94,26 @@ class Pilot:
         found = core.shell(search)
         is_confined = ".seg" in found and not re.search(r"\.wbk|\.db|/key$", found, re.MULTILINE)
         require(is_confined, "the core reaches its copy, and no backup")
+
+    def _break_helpers(self) -> None:
+        site = self._site
+        site.hosts["edge-1"].shell("systemctl stop ward-alert-watcher")
+
+        first = site.hosts["kms-1"]
+        first.shell("kill -KILL $(grep -lx sshfs /proc/[0-9]*/comm | cut -d / -f 3)")
+        wait_until("it is mounted again", lambda: first.shell("ls /mnt/ward-backups/kms"), 2)
+        print("ok: a share is mounted again after its sshfs was killed")
+
+        self._mails.wait_for("on edge-1", "A process of Ward")
+        print("ok: a mail says that the watcher has ended")
+
+        mail = site.variables["ward_mail"]
+        site.variables["ward_mail"] = {**mail, "server": f"{SERVER}:26"}
+        output = self._play("wrong-mail", "site.yml", must_fail=True)
+        site.variables["ward_mail"] = mail
+        is_kept = ":26" not in first.shell("cat /etc/prometheus/alertmanager.yml")
+        require(is_kept and "former settings" in output, "a wrong mail server replaces nothing")
+        self._play("right-mail", "site.yml")
 
     def _switch_off_edge(self) -> None:
         site = self._site

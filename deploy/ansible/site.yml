@@ -110,6 +110,16 @@
     - name: Import watcher.yml
       ansible.builtin.import_role: {name: ward, tasks_from: watcher}
 
+# A new host is often unplugged and carried to its place at once.
+- name: Write the hosts' files to their disks
+  hosts: nodes:collector:cores:edges:console:monitoring:boxes:&ward_answering
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Flush the file systems that the run has changed
+      ansible.builtin.command: sync --file-system /etc /usr/local /var/lib
+      changed_when: false
+
 - name: Result
   hosts: nodes
   any_errors_fatal: true

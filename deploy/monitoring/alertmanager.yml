@@ -32,26 +32,27 @@ inhibit_rules:
 receivers:
   - name: team
     email_configs:
-      - &mail
-        to: team@example.org
-        headers:
-          Subject: >-
-            Ward{{ with .CommonLabels.site }} {{ . }}{{ end }}
-            {{- with .CommonLabels.host }} on {{ . }}{{ end }}:
-            {{ (index .Alerts 0).Annotations.summary }}
-            {{- if gt (len .Alerts) 1 }} ({{ len .Alerts }} alerts){{ end }}
-        # Plain text, which every phone shows.
-        html: ""
-        text: |
-          {{ range .Alerts -}}
-          {{ .Annotations.summary }}
-          {{ with .Annotations.description }}{{ . }}
-          {{ end -}}
-          Since {{ .StartsAt.UTC.Format "2006-01-02 15:04" }} UTC, from {{ .Labels.instance }}
-          {{- with .Labels.host }} on {{ . }}{{ end }}
+      # Give each recipient an entry: if the server refuses one of a list, nobody gets the mail.
+      - to: team@example.org
+        <<: &format
+          headers:
+            Subject: >-
+              Ward{{ with .CommonLabels.site }} {{ . }}{{ end }}
+              {{- with .CommonLabels.host }} on {{ . }}{{ end }}:
+              {{ (index .Alerts 0).Annotations.summary }}
+              {{- if gt (len .Alerts) 1 }} ({{ len .Alerts }} alerts){{ end }}
+          # Plain text, which every phone shows.
+          html: ""
+          text: |
+            {{ range .Alerts -}}
+            {{ .Annotations.summary }}
+            {{ with .Annotations.description }}{{ . }}
+            {{ end -}}
+            Since {{ .StartsAt.UTC.Format "2006-01-02 15:04" }} UTC, from {{ .Labels.instance }}
+            {{- with .Labels.host }} on {{ . }}{{ end }}
 
-          {{ end -}}
+            {{ end -}}
   - name: escalation
     email_configs:
-      - <<: *mail
-        to: escalation@example.org
+      - to: escalation@example.org
+        <<: *format

@@ -72,7 +72,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The gateway {{ $labels.gateway }} is off, cut off or has a fault; see `ward cluster status`."
+          summary: "The gateway {{ $labels.gateway }} is off, cut off or has a fault. Its devices may have no connection; see `ward cluster status`."
       - alert: WardDevicesWithoutGateway
         expr: ward_devices_without_gateway > 0
         for: 1m
@@ -365,7 +365,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Uploads to the S3 store fail; the log has the reason."
+          summary: "Uploads to the S3 store or share fail; the log has the reason."
       - alert: WardArchiveSegmentsLost
         expr: ward_archive_store_lost_segments > 0
         for: 5m
@@ -445,7 +445,7 @@ groups:
             unless last_over_time(ward_collector_records_total{outcome="lost"}[1h] offset 10m))
         labels: {severity: warning}
         annotations:
-          summary: "Events of a gateway will never arrive."
+          summary: "Events of a gateway will never arrive; `ward collector status` names it."
       - alert: WardEventsIgnored
         expr: |
           increase(ward_collector_records_total{outcome="ignored"}[10m]) > 0

@@ -5,12 +5,12 @@ from __future__ import annotations
 import sys
 import unittest
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 sys.path.append(str(Path(__file__).parents[1] / "roles/ward/files"))
 
 import watch_alerts
-from ward_alerts import prometheus, prometheus_without, watch
+from ward_alerts import alertmanager, prometheus, prometheus_without, watch
 
 OWN = {"rule_files": ["own.yml"], "scrape_configs": [{"job_name": "wards-printers"}]}
 
@@ -31,6 +31,22 @@ class Alerts(unittest.TestCase):
 
         self.assertEqual(watch(variables, {**groups, "nodes": ["kms-1", "kms-2"]})["host"], "kms-2")
         self.assertIsNone(watch({"kms-1": {}}, groups)["host"])
+
+    def test_each_recipient_gets_a_mail_of_their_own(self) -> None:
+        shipped = {"receivers": [{"name": "team", "email_configs": [{"html": ""}]}]}
+        mail = {"to": 'a@h.example, "Doe, J" <b@h.example>', "from": "w@h", "server": "m:25"}
+
+        (team,) = alertmanager(shipped, mail, None)["receivers"]
+        self.assertEqual([it["to"] for it in team["email_configs"]], ["a@h.example", "b@h.example"])
+
+    def test_a_password_need_not_be_ascii(self) -> None:
+        server = Mock()
+        server.docmd.return_value = (235, b"")
+        watch_alerts.log_in(server, "ward", "Grüße")
+        server.docmd.assert_called_with("AUTH", "PLAIN AHdhcmQAR3LDvMOfZQ==")
+
+        server.docmd.return_value = (535, b"")
+        self.assertRaises(OSError, watch_alerts.log_in, server, "ward", "Grüße")
 
     def test_it_mails_after_two_minutes_every_four_hours_and_at_the_end(self) -> None:
         send = self.enterContext(patch.object(watch_alerts, "send"))

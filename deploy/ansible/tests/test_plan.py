@@ -114,6 +114,27 @@ class Plans(unittest.TestCase):
 
         self.assertFalse(plan_of("core-1", CORE, keep_days="forever", ports=[104, 105])["problems"])
 
+    def test_an_edge_follows_a_core_that_is_restored_or_replaced_at_another_address(self) -> None:
+        def plan_with(address: str, **options: Any) -> Table:
+            core = f'core = [{{id = "core-1", address = "{address}:7200", priority = 2}}]'
+            edge = {**CORE, "settings": {"gateway": f'id = "edge-1"\nrole = "edge"\n{core}'}}
+            new_core = {**EMPTY, "interfaces": {"10.20.0.5": "eth0", "10.21.0.5": "eth1"}}
+            surveys = {"kms-1": NODE, "core-1": new_core, "store": edge}
+
+            groups = {"nodes": ["kms-1"], "cores": ["core-1"], "edges": ["store"]}
+            whole = site(variables_of(surveys), groups, list(surveys), may_create=False)
+            return plan_in(whole, "store", edge, floating=None, **BOX, **options)
+
+        for options in ({"is_restore": True}, {"replace": ["core-1"]}):
+            moved = plan_with("10.20.0.99", **options)
+            self.assertIn("10.20.0.5:7200", moved["services"]["gateway"]["text"])
+            self.assertIn("priority = 2", moved["services"]["gateway"]["text"])
+            self.assertNotIn("ward_confirm", "".join(moved["problems"]))
+
+        self.assertFalse(plan_with("10.20.0.99")["moved_cores"])
+        for address in ("10.21.0.5", "core.hospital.example"):
+            self.assertFalse(plan_with(address, is_restore=True)["moved_cores"])
+
     def test_a_known_host_without_its_data_stops_the_run(self) -> None:
         self.assert_stops(plan_of("kms-2", EMPTY), "ward node remove 2")
         self.assert_stops(plan_of("core-1", EMPTY), "ward_replace=core-1")

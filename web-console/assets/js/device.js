@@ -393,19 +393,25 @@ function containment({ orders }) {
 }
 
 /** @param {DeviceData} data */
-function events({ events: all, history, without_payloads_at: cores }) {
+function events({ events: all, history, without_payloads_at: cores, has_former_archive }) {
   const others = all.filter(
     (it) => !["refused", "archive_gap", "alarm", "audited"].includes(it.kind),
   );
   const audited = all.filter((it) => it.kind === "audited");
   const omission = `It archives no payloads at ${cores.join(", ")}: its traffic is only counted.`;
+  const former =
+    "What was lost with a former archive is not listed. `ward archive register` names that archive.";
+  const unlisted = [
+    ...(cores.length > 0 ? [note("info", omission)] : []),
+    ...(has_former_archive ? [note("info", ...withCode(former))] : []),
+  ];
   return [
     eventCard(
       "Refusals",
       all.filter((it) => it.kind === "refused"),
     ),
     audited.length > 0 && eventCard("Forwarded in audit mode", audited),
-    eventCard("Gaps in the archive", history?.gaps, cores.length > 0 && note("info", omission)),
+    eventCard("Gaps in the archive", history?.gaps, unlisted.length > 0 && h("div", {}, unlisted)),
     eventCard("Other events", others),
   ];
 }

@@ -1,7 +1,7 @@
 // Gets a session: by the token in the address, or by a login at the hospital's provider.
 
 import { ApiError, NO_SESSION, get, post } from "./api.js";
-import { h, onAction } from "./dom.js";
+import { byId, h, onAction } from "./dom.js";
 import { sentence } from "./format.js";
 import { load, store } from "./storage.js";
 
@@ -13,6 +13,7 @@ export async function establish() {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");
   if (token !== null) {
     history.replaceState(null, "", "/#/");
+    if (location.protocol === "https:") await confirmLink();
     try {
       store("key", (await post("token", { token })).key);
     } catch (error) {
@@ -23,6 +24,17 @@ export async function establish() {
     await completeLogin(Object.fromEntries(new URLSearchParams(location.search)));
   }
   return get("session");
+}
+
+/** Waits for a click, since the scanners of mail and chat programs open links and run scripts. */
+function confirmLink() {
+  const button = h("button", { class: "primary" }, "Open the console");
+  const text = h("p", {}, "This link works once, and logs this browser in.");
+  const title = h("h1", {}, "Ward console");
+  byId("page").replaceChildren(h("section", { class: "card entrance" }, title, text, button));
+
+  button.focus();
+  return new Promise((resolve) => button.addEventListener("click", resolve));
 }
 
 /** @param {Record<string, string>} parameters */

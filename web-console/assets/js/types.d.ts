@@ -238,6 +238,7 @@ interface DeviceData {
   diagnosis: Diagnosis;
   history: { hours: Series[]; days: Series[]; gaps: collector.Event[] } | null;
   without_payloads_at: string[];
+  has_former_archive: boolean;
   pending: { gateway: string; remaining_ms: number }[] | null;
   statement?: string;
   orders: { time_ms: number; action: string; by: string; case: string }[] | null;

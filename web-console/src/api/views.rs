@@ -92,6 +92,7 @@ struct Device {
     history: Option<History>,
     /// The core gateways that are set to archive none of its payloads.
     without_payloads_at: Vec<String>,
+    has_former_archive: bool,
     #[serde(flatten)]
     orders: Orders,
     /// Those that are not resolved; `None` if the collector did not answer.
@@ -203,6 +204,7 @@ pub(super) async fn device(
         detail,
         history,
         without_payloads_at: omitting.map(|it| it.id.clone()).collect(),
+        has_former_archive: state.cache.cluster.has_former_archive(),
         orders,
         findings,
         buttons: state.actor(session)?.privileges.buttons(),

@@ -28,6 +28,7 @@ struct Latest {
     classes_revision: u64,
     /// `None` while the cluster does not answer.
     delivery: Option<AreaVerdict>,
+    has_former_archive: bool,
 }
 
 /// What the inventory shows of the verdict on a route, without its durations.
@@ -60,6 +61,11 @@ impl ClusterCache {
         self.latest().delivery.clone()
     }
 
+    /// Whether an archive is former, adopted or lost. No event tells of what was lost with it.
+    pub(crate) fn has_former_archive(&self) -> bool {
+        self.latest().has_former_archive
+    }
+
     /// Requests the status. Returns whether a class, or the health of a gateway or a route, has
     /// changed. `inventory` has the classes of devices.
     pub(super) async fn read(&self, client: &Client, inventory: &Snapshot) -> bool {
@@ -72,6 +78,9 @@ impl ClusterCache {
             latest.delivery = None;
             return false;
         };
+
+        let mut archives = report.archives.iter();
+        latest.has_former_archive = archives.any(|it| !it.is_written() && it.state != "expired");
 
         let health = &mut report.health;
         health.apply_classes(|device| inventory.is_life_support_by_class(device));

@@ -49,17 +49,18 @@ impl JobContext {
         ];
 
         // A copy that lacks anchored entries can never continue the anchor.
-        if settings
-            .adoption
-            .is_none_or(|adoption| !adoption.accepts_loss)
-        {
+        let accepts_loss = settings.adoption.is_some_and(|it| it.accepts_loss);
+        if !accepts_loss {
             jobs.push(anchor::start(&segments, kms)?);
+        }
+
+        if settings.adoption.is_none() || accepts_loss {
+            jobs.push(register::start_end_reports(&segments, kms)?);
         }
 
         // An adopted archive gets no new objects.
         if settings.adoption.is_none() {
             jobs.push(clock::start(&segments, settings.state_dir.clone(), kms)?);
-            jobs.push(register::start_end_reports(&segments, kms)?);
         } else {
             jobs.push(clock::start_for_adopted(&segments, kms)?);
         }

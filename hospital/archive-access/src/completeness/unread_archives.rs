@@ -76,6 +76,7 @@ impl UnreadArchives {
 
         let coverage = Coverage::read(client, &report, archives, period.start).await;
         self.add_other_archives(&coverage, &report.archives, archives);
+        self.add_lost_ends(&report.archives, archives, period.end);
         self.add_spools(report.gateways, archives);
         if may_read_anchors(client) {
             self.add_older_copies(client, archives, period.end).await?;
@@ -106,6 +107,32 @@ impl UnreadArchives {
                     "{} lacks the newest segments that its gateway has written: if it is a copy, \
                      copy it again",
                     folder.location()
+                );
+                self.add(Cause::OlderCopy, sentence);
+            }
+        }
+    }
+
+    /// Adds the copies whose gateway has ended before it uploaded its last segments.
+    fn add_lost_ends(&mut self, known: &[ArchiveStatus], archives: &[Archive], end_ms: u64) {
+        for status in known
+            .iter()
+            .filter(|it| !it.is_written() && it.id.is_some())
+        {
+            let copies = || archives.iter().filter(|it| id_of(it) == status.id);
+            let Some(copy) = copies().find(|it| it.is_only_uploaded() && it.dir().is_some()) else {
+                continue;
+            };
+
+            let is_read = |segment| copies().any(|it| has_segments(it, &[segment]));
+            let lacking = status.end.iter().filter(|it| !is_read(**it));
+            let first_ms = lacking.map(|it| it.created_ms).min();
+
+            if let Some(time) = first_ms.filter(|it| *it < end_ms).and_then(rfc3339) {
+                let sentence = format!(
+                    "{} lacks what its gateway archived from {time} on, or earlier: that was not \
+                     copied before the gateway ended",
+                    copy.location()
                 );
                 self.add(Cause::OlderCopy, sentence);
             }

@@ -4,8 +4,8 @@ use common::login::{CANNOT_APPROVE, CANNOT_COMPLETE, LoginKind, OUTDATED};
 use prost::Message;
 use routes::EntryName;
 use ward_proto::admin::v1::{
-    ChangeRoutesRequest, CreateJoinTokenRequest, SetLoginProviderRequest, SetOperatorEndRequest,
-    SetOperatorRolesRequest,
+    ChangeRoutesRequest, CreateJoinTokenRequest, DeclareArchiveLostRequest,
+    SetLoginProviderRequest, SetOperatorEndRequest, SetOperatorRolesRequest,
 };
 
 use crate::api::context::NodeContext;
@@ -24,6 +24,7 @@ pub(super) fn of(node: &NodeContext, message: &str, request: &[u8]) -> Vec<Strin
     let effects = match message {
         "ChangeRoutesRequest" => of_routes(node, request),
         "CreateJoinTokenRequest" => of_invitation(node, request),
+        "DeclareArchiveLostRequest" => of_lost_archive(node, request),
         "SetOperatorRolesRequest" => of_roles(node, request),
         "SetLoginProviderRequest" => of_provider(node, request),
         "SetOperatorEndRequest" => of_end(node, request),
@@ -112,6 +113,24 @@ fn of_invitation(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
     let request = binding::as_requested(CreateJoinTokenRequest::decode(request).ok()?);
     let role: net::identity::Role = request.role.parse().ok()?;
     Some(Invitation::of(node, role.into(), &request).ok()?.effects())
+}
+
+fn of_lost_archive(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {
+    let name = DeclareArchiveLostRequest::decode(request).ok()?.archive;
+    let now_ms = node.replica.now_ms();
+    let store = node.replica.read(|index| {
+        let mut archives = index.known_archives(now_ms).into_iter();
+        let archive_id = archives.find(|it| it.name == name)?.archive_id?;
+        Some(index.archive_location(archive_id).store).filter(|it| !it.is_empty())
+    });
+
+    let mut effects = vec![format!(
+        "key versions that only {name} needs can then be destroyed, which makes its records \
+         unreadable"
+    )];
+    effects
+        .extend(store.map(|it| format!("that includes its copy in {it}, until a core adopts it")));
+    Some(effects)
 }
 
 fn of_roles(node: &NodeContext, request: &[u8]) -> Option<Vec<String>> {

@@ -82,7 +82,12 @@ pub(super) fn check(index: &Index, id: &str, binding: Binding) -> Result<(), Api
 }
 
 /// For the approver: who can use the token, and as what.
-pub(super) fn effect(role: Role, id: &str, binding: Option<Binding>) -> Option<String> {
+pub(super) fn effect(
+    role: Role,
+    id: &str,
+    binding: Option<Binding>,
+    only_views: bool,
+) -> Option<String> {
     match (binding, role) {
         (Some(Binding::Key(_)), _) => Some(format!(
             "only one key can use the token: get its fingerprint from {id}, in person or by a call \
@@ -91,6 +96,9 @@ pub(super) fn effect(role: Role, id: &str, binding: Option<Binding>) -> Option<S
         (Some(Binding::Gateway(only)), _) => {
             Some(format!("gateway:{id} gets only the role {}", only.as_str()))
         }
+        (None, Role::Operator) if only_views => Some(format!(
+            "the token is bound to no key, so the inviter could use it and read as {id}"
+        )),
         (None, Role::Operator) => Some(format!(
             "the token is bound to no key, so the inviter could use it and act as {id}, also in \
              the audit log. With two such identities, one person can both request and approve. To \

@@ -186,7 +186,13 @@ impl<'a> Invitation<'a> {
         }
         // A member of a group is always an edge.
         if self.group.is_empty() {
-            effects.extend(binding::effect(self.role, self.id, self.binding));
+            let only_views = self.roles.is_some_and(|it| role_names(it) == ["viewer"]);
+            effects.extend(binding::effect(
+                self.role,
+                self.id,
+                self.binding,
+                only_views,
+            ));
         }
         effects
     }

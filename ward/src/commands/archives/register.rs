@@ -15,7 +15,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 use crate::time::shown_again;
 
 /// Which former archive is lost, and why.
@@ -103,7 +103,7 @@ pub(super) async fn declare_lost(
     arguments: DeclareLostArguments,
 ) -> Result<(), Failure> {
     let client = client(global)?;
-    let name = arguments.archive.find(&client).await?.name;
+    let RegisteredArchive { name, location, .. } = arguments.archive.find(&client).await?;
     let data_keys = data_keys_in(&client, &name).await?;
     if !arguments.archive.yes {
         let count = data_keys.map_or_else(
@@ -121,7 +121,16 @@ pub(super) async fn declare_lost(
     client
         .declare_archive_lost(&name, &arguments.reason)
         .await?;
-    print(global.format(), &LostView { name, data_keys })
+    print(global.format(), &LostView { name, data_keys })?;
+
+    if let Some(store) = location.map(|it| it.store).filter(|it| !it.is_empty()) {
+        print_note(format_args!(
+            "That includes its copy in {}. If that still exists, let a core adopt it now, and see \
+             `adopted` in `ward archive register`.",
+            visible_value(&store)
+        ));
+    }
+    Ok(())
 }
 
 pub(super) async fn apply_retention(

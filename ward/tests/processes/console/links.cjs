@@ -25,6 +25,12 @@ async function open({ browser }, url) {
   return page;
 }
 
+async function openLink(shared, link) {
+  const page = await open(shared, link);
+  await page.getByRole("button", { name: "Open the console" }).click();
+  return page;
+}
+
 async function itServesTheCertificateWhoseFingerprintItPrints(shared) {
   shared.viewer = await support.operator("console", "viewer");
   shared.sam = await support.operator("sam", "security");
@@ -58,7 +64,10 @@ async function withoutALinkItShowsNothingButHowToGetOne(shared) {
 async function aLinkActsAsItsOperatorOnce(shared) {
   await ward("device add pump-1");
   const link = await newLink(shared);
-  shared.page = await open(shared, link);
+  const scanner = await open(shared, link);
+  await scanner.getByText("This link works once").waitFor();
+
+  shared.page = await openLink(shared, link);
   await shared.page.locator("#identity", { hasText: "sam" }).waitFor();
   assert(!shared.page.url().includes("token"));
 
@@ -67,7 +76,7 @@ async function aLinkActsAsItsOperatorOnce(shared) {
   const written = (await auditRecords()).findLast((it) => it.action === "PutDocument");
   assert.match(written.principal, /operator\/sam$/);
 
-  const second = await open(shared, link);
+  const second = await openLink(shared, link);
   await second.getByText("used already").waitFor();
   assert.equal(await statusOf(second, "overview"), 401);
 
@@ -80,7 +89,7 @@ async function aSessionEndsWhenItIsRevokedOrItsTimeIsOver(shared) {
   assert.deepEqual(ended, { sessions: 1, links: 0 });
   await shared.page.getByText("your links were revoked").waitFor();
 
-  const page = await open(shared, await newLink(shared, " --lifetime 10s"));
+  const page = await openLink(shared, await newLink(shared, " --lifetime 10s"));
   await page.locator("#identity", { hasText: "sam" }).waitFor();
   await waitFor("the session's end", async () => (await statusOf(page, "overview")) === 401);
 }

@@ -36,25 +36,32 @@ def main(text: str) -> None:
     if is_written and is_tested and runs and not request["always_tests"]:
         return
 
-    write_settings(settings)
-    if not (systemctl("enable") and systemctl("restart")):
-        fail("Alertmanager does not start")
-    send_test_mail(request["host"])
+    former = SETTINGS.read_text() if RECORD.exists() and SETTINGS.exists() else settings
+    problem = start_with(settings) or send_test_mail(request["host"], int(request["recipients"]))
+    if problem:
+        command = ["journalctl", "--unit", UNIT, "--lines=2", "--output=cat"]
+        log = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+        if former != settings and not start_with(former):
+            log += "It runs with its former settings again. "
+        sys.exit(f"{problem}:\n{log}Correct ward_mail, and run the playbook again.")
 
     RECORD.parent.mkdir(exist_ok=True)
     RECORD.write_text(digest)
     print("the mail server has accepted a test mail")
 
 
-def write_settings(text: str) -> None:
+def start_with(text: str) -> str:
+    """Returns the problem, if any."""
     candidate = SETTINGS.with_suffix(".new")
     candidate.touch(0o600)
     candidate.write_text(text)
     shutil.chown(candidate, "prometheus")
     candidate.replace(SETTINGS)
+    return "" if systemctl("enable") and systemctl("restart") else "Alertmanager does not start"
 
 
-def send_test_mail(host: str) -> None:
+def send_test_mail(host: str, recipients: int) -> str:
+    """Returns the problem, if any."""
     # Its own name, so that no earlier test suppresses it.
     labels = {"alertname": "WardTestMail", "case": f"test-{time.time()}", "instance": host}
     summary = "This is a test: alerts will reach you like this. Nothing is wrong."
@@ -72,12 +79,12 @@ def send_test_mail(host: str) -> None:
         except OSError:
             continue
 
-        if attempts > failures:
-            return
         if failures > 1:
             break
+        if attempts - failures >= recipients:
+            return ""
 
-    fail("The mail server has not accepted the test mail")
+    return "The mail server has not accepted the test mail for each recipient"
 
 
 def mail_counts() -> tuple[float, float]:
@@ -101,9 +108,3 @@ def call(path: str, body: bytes | None = None) -> str:
 def systemctl(verb: str) -> bool:
     result = subprocess.run(["systemctl", verb, UNIT], capture_output=True, check=False)
     return result.returncode == 0
-
-
-def fail(problem: str) -> None:
-    command = ["journalctl", "--unit", UNIT, "--lines=2", "--output=cat"]
-    log = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-    sys.exit(f"{problem}:\n{log}Correct ward_mail, and run the playbook again.")

@@ -53,7 +53,9 @@ def package() -> None:
     elif succeeds("rpm", "--query", "ward"):
         run("rpm", "--erase", "ward")
 
-    delete(*UNITS.glob("ward-*.service.d/playbook.conf"))
+    for settings in list(UNITS.glob("ward-*.service.d/playbook.conf")):
+        is_alone = len(list(settings.parent.iterdir())) == 1
+        delete(settings.parent if is_alone else settings)
     run("systemctl", "daemon-reload")
 
 

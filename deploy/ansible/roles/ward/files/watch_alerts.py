@@ -5,16 +5,19 @@ It reads its settings as JSON from standard input. With --test it checks once, m
 
 from __future__ import annotations
 
+import base64
 import json
 import smtplib
 import ssl
 import sys
+import threading
 import time
 import urllib.parse
 import urllib.request
 from email.message import EmailMessage
 from email.utils import formatdate, make_msgid
 from http.client import HTTPException
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 # It has a result while Prometheus reaches Alertmanager, and that has lately failed with no mail.
@@ -27,6 +30,22 @@ PATIENCE_SECONDS = 120
 REPEAT_SECONDS = 4 * 3600
 TIMEOUT_SECONDS = 20
 TLS_PORT = 465
+METRICS_PORT = 7403
+AUTHENTICATED = 235
+
+
+class EmptyMetrics(BaseHTTPRequestHandler):
+    """Prometheus alerts when this no longer answers, so each host watches the other."""
+
+    timeout = TIMEOUT_SECONDS
+
+    def do_GET(self) -> None:
+        self.send_response(200)
+        self.send_header("Content-Type", "text/plain; version=0.0.4")
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        """A scrape is no news."""
 
 
 class Watched:
@@ -48,7 +67,12 @@ class Watched:
                 works = json.load(response)["data"]["result"]
         except (OSError, HTTPException, ValueError, KeyError) as error:
             return f"Prometheus at {self.address}:9090 does not answer: {error}"
-        return "" if works else f"Alertmanager on {self.name} does not run, or cannot send mails"
+        if works:
+            return ""
+        return (
+            f"Alertmanager on {self.name} does not run, or the mail server refuses it or a "
+            "recipient: see `journalctl -u prometheus-alertmanager` there"
+        )
 
     def step(self, settings: dict[str, Any], problem: str, now: float) -> None:
         """A mail that fails is tried again at the next step."""
@@ -80,8 +104,21 @@ def send(settings: dict[str, Any], subject: str, text: str) -> None:
 
     with connect(mail) as server:
         if mail.get("username"):
-            server.login(mail["username"], settings["password"])
+            log_in(server, mail["username"], settings["password"])
         server.send_message(message)
+
+
+def log_in(server: smtplib.SMTP, username: str, password: str) -> None:
+    if f"{username}{password}".isascii():
+        server.login(username, password)
+        return
+
+    # smtplib encodes only ASCII, while RFC 4616 permits UTF-8.
+    server.ehlo_or_helo_if_needed()
+    credentials = base64.b64encode(f"\0{username}\0{password}".encode()).decode()
+    code, answer = server.docmd("AUTH", f"PLAIN {credentials}")
+    if code != AUTHENTICATED:
+        raise smtplib.SMTPAuthenticationError(code, answer)
 
 
 def connect(mail: dict[str, Any]) -> smtplib.SMTP:
@@ -113,6 +150,9 @@ def test(settings: dict[str, Any], hosts: list[Watched]) -> None:
 
 
 def watch(settings: dict[str, Any], hosts: list[Watched]) -> None:
+    metrics = ThreadingHTTPServer(("", METRICS_PORT), EmptyMetrics)
+    threading.Thread(target=metrics.serve_forever, daemon=True).start()
+
     while True:
         for host in hosts:
             try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Mapping
+from email.utils import getaddresses
 from typing import Any
 
 Table = Mapping[str, Any]
@@ -13,6 +14,7 @@ JOB = {"job_name": "ward", "file_sd_configs": [{"files": ["ward.targets.yml"]}]}
 ALERTMANAGER = "127.0.0.1:9093"
 # The watcher asks for this job. The alert rules cover those whose names begin with `ward`.
 MAIL_JOB = {"job_name": "alertmanager-for-ward", "static_configs": [{"targets": [ALERTMANAGER]}]}
+WATCHER_PORT = 7403
 # In this order, since the network of the devices is the least likely to reach a mail server.
 WATCHER_GROUPS = ("nodes", "cores", "collector", "console", "edges")
 
@@ -68,7 +70,9 @@ def alertmanager(shipped: Table, mail: Table, password: str | None) -> Table:
     addresses = {"team": mail["to"], "escalation": mail.get("escalate_to", mail["to"])}
     for receiver in settings["receivers"]:
         (email,) = receiver["email_configs"]
-        receiver["email_configs"] = [{**email, "to": addresses[receiver["name"]]}]
+        # One mail each, since Alertmanager sends nothing if the server refuses one recipient.
+        recipients = getaddresses([addresses[receiver["name"]]])
+        receiver["email_configs"] = [{**email, "to": it} for _, it in recipients if it]
     return settings
 
 
@@ -83,6 +87,16 @@ def watch(hostvars: Table, groups: Table) -> Table:
     return {"host": next(iter(candidates), None), "watched": watched}
 
 
+def watcher_targets(hostvars: Table, groups: Table) -> list[Table]:
+    """So that WardProcessDown reports a watcher that has ended."""
+    name = watch(hostvars, groups)["host"]
+    if name is None:
+        return []
+
+    target = f"{_address(name, hostvars[name])}:{WATCHER_PORT}"
+    return [{"targets": [target], "labels": {"host": name}}]
+
+
 def _address(name: str, variables: Table) -> str:
     names = ("ward_metrics_address", "ward_address", "ansible_host")
     return str(next(filter(None, map(variables.get, names)), name))
@@ -92,5 +106,5 @@ class FilterModule:
     """Ansible finds filters by this name."""
 
     def filters(self) -> Table:
-        functions = (prometheus, prometheus_without, alertmanager, watch)
+        functions = (prometheus, prometheus_without, alertmanager, watch, watcher_targets)
         return {f"ward_{function.__name__}": function for function in functions}

@@ -47,6 +47,9 @@ def dangers(plan: Table, found: Table) -> list[str]:
         defaults = COLLECTOR_DEFAULTS if service == "collector" else {}
         before = {**defaults, **tomllib.loads(former)}
         after = {**defaults, **tomllib.loads(text)}
+        # Nothing answers at their former addresses.
+        for core in before.get("core", []):
+            core["address"] = plan["moved_cores"].get(core["id"], core["address"])
 
         for find_risks in (_losses, _device_losses, _plain_text):
             problems += [

@@ -49,6 +49,7 @@ class Plan:
         self.new_copy = ""
         self.packages: list[str] = []
         self.pair: Table = {}
+        self.moved_cores: dict[str, str] = {}
 
     def add_all(self) -> None:
         self._add_packages()
@@ -249,6 +250,10 @@ class Plan:
         cores = {core["id"]: core for core in present.get("core", [])}
         for host in self._hosts_in("cores"):
             cores.setdefault(host["id"], {"id": host["id"], "address": f"{host['address']}:7200"})
+
+        self.moved_cores = dict(self._moved_cores(cores))
+        for core_id, address in self.moved_cores.items():
+            cores[core_id] = {**cores[core_id], "address": address}
         managed: dict[str, Any] = {"core": list(cores.values())}
 
         listen = present.get("bounds", {}).get("listen", [])
@@ -269,6 +274,18 @@ class Plan:
             service["enroll"] += ["--inline", port, "--yes"]
         if is_box or self.options["group"]:
             service["invite"] += ["--group", self.options["group"] or self.host["id"]]
+
+    def _moved_cores(self, cores: Table) -> Iterator[tuple[str, str]]:
+        """The new address of each restored or replaced core whose host lacks the former one."""
+        for name, own in self.site["own_addresses"].items():
+            host = self.site["hosts"][name]
+            is_replaced = self.options["is_restore"] or name in self.options["replace"]
+            if "cores" not in host["groups"] or not is_replaced:
+                continue
+
+            former, _, port = cores[host["id"]]["address"].rpartition(":")
+            if re.fullmatch(r"[\d.]+", former) and former not in (host["address"], *own):
+                yield host["id"], f"{host['address']}:{port}"
 
     def _add_pair(self) -> str:
         """Finds the values for keepalived, and returns the floating address."""
@@ -376,7 +393,7 @@ def plan(found: Table, options: Table, site: Table, shares: Table) -> Table:
         result.add_all()
 
     names = ("services", "changes", "problems", "packages", "pair", "shares", "new_copy")
-    return {name: getattr(result, name) for name in names}
+    return {name: getattr(result, name) for name in (*names, "moved_cores")}
 
 
 def merge(lower: Table, upper: Table) -> Table:

@@ -18,9 +18,9 @@ PROGRAMS = {
     "cifs": {"mount.cifs": "cifs-utils"},
     "fuse.sshfs": {"sshfs": "sshfs"},
 }
-# Without caches, since several nodes write there.
+# Without caches, since several nodes write there. If sshfs ends, the timer finds no mount.
 SSHFS_OPTIONS = (
-    "_netdev,reconnect,ServerAliveInterval=15,ConnectTimeout=10,BatchMode=yes,"
+    "_netdev,auto_unmount,reconnect,ServerAliveInterval=15,ConnectTimeout=10,BatchMode=yes,"
     "IdentityFile=/etc/ward-share/key,IdentitiesOnly=yes,StrictHostKeyChecking=yes,"
     "dir_cache=no,attr_timeout=0,entry_timeout=0,allow_other,default_permissions,umask=077"
 )

@@ -71,6 +71,7 @@ def site(
         # A new host has not mounted the share yet, but the nodes have.
         "has_collector_backups": any(it["has_collector_backups"] for it in surveys.values()),
         "share_uids": _share_uids(hosts, surveys),
+        "own_addresses": {name: list(it.get("interfaces", [])) for name, it in surveys.items()},
         "node_addresses": _node_addresses(hosts, surveys),
         "seal_file": _seal_file(surveys[str(member)]) if members else "/etc/ward/seal/root",
     }

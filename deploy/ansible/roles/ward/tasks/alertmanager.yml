@@ -46,8 +46,10 @@
       main({{ ward_request | to_json | to_json }})
   vars:
     ward_shipped: "{{ lookup('file', ward_release ~ '/monitoring/alertmanager.yml') | from_yaml }}"
+    ward_settings: "{{ ward_shipped | ward_alertmanager(ward_mail, ward_mail_password) }}"
     ward_request:
-      settings: "{{ ward_shipped | ward_alertmanager(ward_mail, ward_mail_password) | to_nice_yaml }}"
+      settings: "{{ ward_settings | to_nice_yaml }}"
+      recipients: "{{ ward_settings.receivers[0].email_configs | length }}"
       host: "{{ inventory_hostname }}"
       always_tests: "{{ ward_test_mail | bool }}"
   register: ward_mailed

@@ -24,6 +24,7 @@
     - name: Show why that has failed
       ansible.builtin.debug:
         msg: >-
+          The scheduled backup in the folder `kms` is used instead, since
           NO backup was saved to the folder `{{ ward_folder }}` on {{ ward_operator_host }}:
           {{ ward_saved.stderr | default('') or ward_saved.msg
              | default('its first operator is gone, and ward_operator_options names no other.') }}

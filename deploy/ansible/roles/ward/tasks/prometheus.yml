@@ -23,7 +23,7 @@
 
     - name: List the targets
       ansible.builtin.copy:
-        content: "{{ hostvars | ward_targets(groups) | to_nice_yaml }}"
+        content: "{{ (hostvars | ward_targets(groups) + hostvars | ward_watcher_targets(groups)) | to_nice_yaml }}"
         dest: "{{ ward_folder }}/ward.targets.yml"
         mode: "0644"
 

@@ -64,7 +64,9 @@
         msg: |-
           Ward is removed from {{ ansible_play_hosts | join(', ') }}.
           These stay until you erase them: /var/lib/ward, the seals in /etc/ward, the archives, and the backup share.
-          Its folders `removal` and `kms` have the last backups. Nothing enforces retention or legal holds any more.
+          Its folder `kms` has the cluster's last scheduled backup, and `removal` those that this run has saved.
+          Nothing enforces retention or legal holds any more.
+          The accounts that own these files stay too, and the release key in /etc/ward-release.asc.
           Prometheus and its node exporter still run where they did before Ward, or where Ward 0.4.0 has started them.
           site.yml starts the same site again.
       run_once: true # noqa: run-once[task]

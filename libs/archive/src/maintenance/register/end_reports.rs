@@ -2,7 +2,8 @@
 //! of more, as after this host was reverted to a snapshot.
 //!
 //! A process that starts from the snapshot's disk lacks the newest segments. One that continues
-//! from its memory may write to the same segments, and lacks only the count of its reports.
+//! from its memory may write to the same segments, and lacks only the count of its reports. A copy
+//! that is adopted with a loss lacks the segments that its former core had open.
 
 #[cfg(test)]
 mod tests;
@@ -35,6 +36,7 @@ pub(super) struct EndReporter<K> {
     segments: SegmentFolder,
     kms: K,
     reported: Option<Reported>,
+    is_adoption_compared: bool,
 }
 
 /// What the cluster has from this process.
@@ -93,10 +95,15 @@ impl<K: Register> EndReporter<K> {
             segments,
             kms,
             reported: None,
+            is_adoption_compared: false,
         }
     }
 
     fn step(&mut self, registration: &Registration) -> Result<(), Error> {
+        if let ArchiveRole::Adopted { .. } = registration.role {
+            return self.compare_adopted(registration);
+        }
+
         let archive_id = registration.location.archive_id;
         let generation = self.kms.generation();
         self.reported
@@ -247,14 +254,27 @@ impl<K: Register> EndReporter<K> {
         Ok(())
     }
 
+    /// Records a gap for what an adopted copy lacks, once the cluster has accepted that loss.
+    fn compare_adopted(&mut self, registration: &Registration) -> Result<(), Error> {
+        if self.is_adoption_compared {
+            return Ok(());
+        }
+        if self.kms.exchange(registration, None)?.is_none() {
+            return Err(Error::new(Reason::Conflict, "it is not adopted yet"));
+        }
+
+        let original = ArchiveId::from_bytes(registration.location.archive_id);
+        self.record_lacking(&self.kms.ends_of(original)?.own.segments)?;
+        self.is_adoption_compared = true;
+        Ok(())
+    }
+
     /// Records a gap for what the folder lacks. Returns the former copies that it continues.
     fn compare(
         &self,
         registration: &Registration,
         stored: &StoredEnds,
     ) -> Result<Vec<[u8; 16]>, Error> {
-        let dir = self.segments.dir();
-
         // An older copy is registered apart, and also lacks the end of its original.
         let mut needed = stored.own.segments.clone();
         if registration.role == ArchiveRole::OlderCopy {
@@ -262,9 +282,16 @@ impl<K: Register> EndReporter<K> {
             needed.extend(self.kms.ends_of(original)?.own.segments);
         }
 
+        self.record_lacking(&needed)?;
+        end::copies_in(self.segments.dir(), stored).map_err(unreadable)
+    }
+
+    fn record_lacking(&self, needed: &[NewestSegment]) -> Result<(), Error> {
+        let dir = self.segments.dir();
+
         // A gap that the start has recorded is readable after this.
         self.wait_for(self.segments.flush())?;
-        let lacking = lacking_segments(dir, &needed).map_err(unreadable)?;
+        let lacking = lacking_segments(dir, needed).map_err(unreadable)?;
         if !self.segments.is_available() {
             return Err(Error::new(Reason::Unavailable, "the archive is missing"));
         }
@@ -279,7 +306,7 @@ impl<K: Register> EndReporter<K> {
                  recorded; see `ward archive gaps`"
             );
         }
-        end::copies_in(dir, stored).map_err(unreadable)
+        Ok(())
     }
 
     /// Waits for the archive's thread, which a full disk may hold up until the gateway stops.

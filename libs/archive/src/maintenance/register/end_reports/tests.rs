@@ -100,6 +100,40 @@ fn another_host_with_this_identity_causes_no_flood_of_gaps() {
     assert_eq!(rig.gaps().len(), 1);
 }
 
+#[test]
+fn an_adopted_copy_without_the_last_segment_gets_one_gap_once_the_cluster_agrees() {
+    let mut rig = TestArchive::start();
+    rig.send("mon-1", Protocol::Hl7, &message(1));
+    rig.restart();
+
+    let lost = NewestSegment {
+        sequence: 99,
+        segment_id: [7; 16],
+        created_ms: rig.running().segments().started_ms(),
+    };
+    let registration = Registration {
+        role: ArchiveRole::Adopted {
+            ledger_entries: 1,
+            accepts_loss: true,
+        },
+        ..Registration::default()
+    };
+
+    let mut gaps = Vec::new();
+    for has_adopted in [false, true, true] {
+        let cluster = Cluster {
+            has_adopted,
+            ..Cluster::default()
+        };
+        cluster.end.lock().unwrap().segments = vec![lost];
+
+        let mut reporter = EndReporter::new(rig.running().segments(), cluster);
+        assert_eq!(reporter.step(&registration).is_ok(), has_adopted);
+        gaps.push(rig.gaps().len());
+    }
+    assert_eq!(gaps, [0, 1, 1]);
+}
+
 fn send_and_report(rig: &TestArchive, reporter: &mut EndReporter<Cluster>) {
     rig.send("mon-1", Protocol::Hl7, &message(1));
     rig.flush();
@@ -120,6 +154,7 @@ struct Cluster {
     end: Mutex<ArchiveEnd>,
     /// To reports that it has stored.
     loses_answers: bool,
+    has_adopted: bool,
 }
 
 impl Register for Cluster {
@@ -148,11 +183,14 @@ impl Register for Cluster {
         _: &Registration,
         _: Option<&StoredSchedule>,
     ) -> Result<Option<StoredSchedule>, Error> {
-        unreachable!()
+        Ok(self.has_adopted.then(StoredSchedule::default))
     }
 
     fn ends_of(&self, _: ArchiveId) -> Result<StoredEnds, Error> {
-        unreachable!()
+        Ok(StoredEnds {
+            own: self.end.lock().unwrap().clone(),
+            ..StoredEnds::default()
+        })
     }
 }
 
