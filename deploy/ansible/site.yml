@@ -112,7 +112,7 @@
 
 # A new host is often unplugged and carried to its place at once.
 - name: Write the hosts' files to their disks
-  hosts: nodes:collector:cores:edges:console:monitoring:boxes:&ward_answering
+  hosts: ward_answering:monitoring
   become: true
   gather_facts: false
   tasks:
