@@ -19,7 +19,7 @@ from processes import require, run, wait_until
 EDGE = "10.20.0.4"
 FORMER_COPY = "/srv/ward-copy/archives/core-1"
 ADOPTED = "/var/lib/ward/gateway/former"
-NOT_COPIED = "was not copied before the gateway ended"
+NOT_COPIED = "may never have been copied"
 EXPORT = "archive export --out opened --format readable --reason fire"
 
 
@@ -156,7 +156,7 @@ class Fire:
         bodies = [path.read_bytes() for path in Path("opened").rglob("*") if path.is_file()]
         found = {int(it) for body in bodies for it in re.findall(rb"\|(\d{9})\|P\|", body)}
         require(len(found) == self._copied > 0, f"all {self._copied} copied messages open")
-        require(NOT_COPIED in opened, "and the rest is named")
+        require(NOT_COPIED in opened, f"and the rest is named: {opened}")
         require("adopt the copy" in self._output, "nothing advises to give the copy up")
 
         output = self._play_restore("restored")

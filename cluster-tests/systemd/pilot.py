@@ -100,7 +100,7 @@ class Pilot:
         site.hosts["edge-1"].shell("systemctl stop ward-alert-watcher")
 
         first = site.hosts["kms-1"]
-        first.shell("kill -KILL $(grep -lx sshfs /proc/[0-9]*/comm | cut -d / -f 3)")
+        first.shell("kill -KILL $(grep -l sshf /proc/[0-9]*/comm | cut -d / -f 3)")
         wait_until("it is mounted again", lambda: first.shell("ls /mnt/ward-backups/kms"), 2)
         print("ok: a share is mounted again after its sshfs was killed")
 

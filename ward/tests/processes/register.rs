@@ -481,6 +481,43 @@ fn lost_files_of_an_adopted_archive_are_named_until_their_loss_is_accepted() {
 
 #[test]
 #[ignore = "ci: real processes"]
+fn the_time_that_a_lost_core_had_not_copied_is_named_and_becomes_a_gap() {
+    let mut site = Site::start(None);
+    let [copy, adopted] = ["copy", "adopted"].map(|name| site.path(name));
+    let store = format!("\n[archive.store]\nfolder = {copy:?}\nreserve_gib = 0\n");
+    std::fs::create_dir(&copy).unwrap();
+    site.restart_with(|text| text + &store);
+
+    let read = |site: &Site, dir: &str, verb: &str| {
+        let output = site.stack.ward(&["--archive-dir", dir, "archive", verb]);
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let wait_until_read = |site: &Site, dir: &str, verb: &str, text: &str| {
+        wait_for(text, || read(site, dir, verb).contains(text).then_some(()));
+    };
+    wait_until_read(&site, &copy, "list", "mon-1");
+    send_messages(site.monitor, &[message(2)]);
+
+    site.edit_settings(|text| text.replace(&store, ""));
+    site.replace_archive();
+    assert!(read(&site, &copy, "list").contains("may never have been copied"));
+
+    copy_folder(&copy, &adopted);
+    let adopt = format!(
+        "\n[[archive.adopt]]\ndir = {adopted:?}\naccept_loss = true\n\
+         store = {{folder = {copy:?}, reserve_gib = 0}}\n"
+    );
+    site.restart_with(|text| text + &adopt);
+    wait_until_read(&site, &adopted, "gaps", "unclean-stop");
+
+    site.restart_with(|text| text);
+    site.wait_for_check("ledgers", true, "");
+    let gaps = read(&site, &adopted, "gaps");
+    assert_eq!(gaps.matches("unclean-stop").count(), 1, "{gaps}");
+}
+
+#[test]
+#[ignore = "ci: real processes"]
 fn an_adoption_that_fails_is_a_fault_for_as_long_as_it_does() {
     let mut site = Site::start(None);
     site.replace_archive();

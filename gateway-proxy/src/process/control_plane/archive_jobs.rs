@@ -46,16 +46,12 @@ impl JobContext {
             retention::start(segments.clone(), time, self.clock_check(), key, kms)?,
             register::start(&segments, settings, confirmed, self.clock_check(), kms)?,
             rewrap::start(Some(segments.clone()), settings.upload.is_some(), kms)?,
+            register::start_end_reports(&segments, kms)?,
         ];
 
         // A copy that lacks anchored entries can never continue the anchor.
-        let accepts_loss = settings.adoption.is_some_and(|it| it.accepts_loss);
-        if !accepts_loss {
+        if settings.adoption.is_none_or(|it| !it.accepts_loss) {
             jobs.push(anchor::start(&segments, kms)?);
-        }
-
-        if settings.adoption.is_none() || accepts_loss {
-            jobs.push(register::start_end_reports(&segments, kms)?);
         }
 
         // An adopted archive gets no new objects.

@@ -113,28 +113,28 @@ impl UnreadArchives {
         }
     }
 
-    /// Adds the copies whose gateway has ended before it uploaded its last segments.
+    /// Adds the former archives that are read only in their stores, which will never get the rest.
     fn add_lost_ends(&mut self, known: &[ArchiveStatus], archives: &[Archive], end_ms: u64) {
-        for status in known
-            .iter()
-            .filter(|it| !it.is_written() && it.id.is_some())
-        {
-            let copies = || archives.iter().filter(|it| id_of(it) == status.id);
-            let Some(copy) = copies().find(|it| it.is_only_uploaded() && it.dir().is_some()) else {
+        for status in known.iter().filter(|it| !it.is_written()) {
+            let is_read_whole = folders(archives).any(|(id, _)| Some(id) == status.id);
+            let is_copy = |it: &&Archive| status.id.is_some() && id_of(it) == status.id;
+            let Some(copy) = archives.iter().find(is_copy).filter(|_| !is_read_whole) else {
                 continue;
             };
 
-            let is_read = |segment| copies().any(|it| has_segments(it, &[segment]));
-            let lacking = status.end.iter().filter(|it| !is_read(**it));
-            let first_ms = lacking.map(|it| it.created_ms).min();
+            let lacking = status.end.iter().filter(|it| !has_segments(copy, &[**it]));
+            let last_ms = copy.stats().ok().and_then(|it| it.held.to_ms);
+            let from_ms = lacking.map(|it| it.created_ms).chain(last_ms).min();
 
-            if let Some(time) = first_ms.filter(|it| *it < end_ms).and_then(rfc3339) {
+            if let Some(time) = from_ms.filter(|it| *it < end_ms).and_then(rfc3339) {
                 let sentence = format!(
-                    "{} lacks what its gateway archived from {time} on, or earlier: that was not \
-                     copied before the gateway ended",
+                    "{} is the copy of an archive that is no longer written: what was archived \
+                     after {time} may never have been copied",
                     copy.location()
                 );
-                self.add(Cause::OlderCopy, sentence);
+                let without_time = only_uploaded(copy);
+                self.0.retain(|(.., earlier)| *earlier != without_time);
+                self.add(Cause::Store, sentence);
             }
         }
     }

@@ -2,12 +2,13 @@
 //! of more, as after this host was reverted to a snapshot.
 //!
 //! A process that starts from the snapshot's disk lacks the newest segments. One that continues
-//! from its memory may write to the same segments, and lacks only the count of its reports. A copy
-//! that is adopted with a loss lacks the segments that its former core had open.
+//! from its memory may write to the same segments, and lacks only the count of its reports. An
+//! adopted copy lacks the segments that its former core had open.
 
 #[cfg(test)]
 mod tests;
 
+use std::fs;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
@@ -29,7 +30,7 @@ use super::last_report::LastReport;
 use super::work::unreadable;
 use crate::maintenance::job::Worker;
 use crate::maintenance::kms::Register;
-use crate::reader::{Archive, GapInfo, lacking_segments};
+use crate::reader::{Archive, GapInfo, UPLOADED, lacking_segments};
 use crate::writer::SegmentFolder;
 
 pub(super) struct EndReporter<K> {
@@ -100,8 +101,8 @@ impl<K: Register> EndReporter<K> {
     }
 
     fn step(&mut self, registration: &Registration) -> Result<(), Error> {
-        if let ArchiveRole::Adopted { .. } = registration.role {
-            return self.compare_adopted(registration);
+        if let ArchiveRole::Adopted { accepts_loss, .. } = registration.role {
+            return self.compare_adopted(registration, accepts_loss);
         }
 
         let archive_id = registration.location.archive_id;
@@ -254,8 +255,12 @@ impl<K: Register> EndReporter<K> {
         Ok(())
     }
 
-    /// Records a gap for what an adopted copy lacks, once the cluster has accepted that loss.
-    fn compare_adopted(&mut self, registration: &Registration) -> Result<(), Error> {
+    /// Records a gap for what an adopted copy lacks, once the cluster has accepted the adoption.
+    fn compare_adopted(
+        &mut self,
+        registration: &Registration,
+        accepts_loss: bool,
+    ) -> Result<(), Error> {
         if self.is_adoption_compared {
             return Ok(());
         }
@@ -263,8 +268,18 @@ impl<K: Register> EndReporter<K> {
             return Err(Error::new(Reason::Conflict, "it is not adopted yet"));
         }
 
-        let original = ArchiveId::from_bytes(registration.location.archive_id);
-        self.record_lacking(&self.kms.ends_of(original)?.own.segments)?;
+        if accepts_loss {
+            let original = ArchiveId::from_bytes(registration.location.archive_id);
+            self.record_lacking(&self.kms.ends_of(original)?.own.segments)?;
+        }
+
+        // A restored cluster may not know of the segments that were never uploaded.
+        let mark = self.segments.dir().join(UPLOADED);
+        if mark.exists() {
+            self.record_gap_at(&[self.segments.started_ms()])?;
+            fs::remove_file(mark).map_err(unreadable)?;
+        }
+
         self.is_adoption_compared = true;
         Ok(())
     }
@@ -296,8 +311,16 @@ impl<K: Register> EndReporter<K> {
             return Err(Error::new(Reason::Unavailable, "the archive is missing"));
         }
 
-        let times_ms = lacking.iter().map(|it| it.created_ms);
-        if let Some(lost_ms) = times_ms.filter(|at_ms| !has_gap_at(dir, *at_ms)).min() {
+        let times_ms: Vec<_> = lacking.iter().map(|it| it.created_ms).collect();
+        self.record_gap_at(&times_ms)
+    }
+
+    /// Records one gap for those of these times that have none.
+    fn record_gap_at(&self, times_ms: &[u64]) -> Result<(), Error> {
+        let dir = self.segments.dir();
+        let without_gap = times_ms.iter().filter(|at_ms| !has_gap_at(dir, **at_ms));
+
+        if let Some(&lost_ms) = without_gap.min() {
             let stops = || self.kms.pause(Duration::ZERO);
             let from_ms = last_write_before(dir, lost_ms, &stops).map_err(unreadable)?;
             self.wait_for(self.segments.record_untraced_run(from_ms))?;

@@ -46,7 +46,7 @@ pub fn start<K: Register + 'static>(
     })
 }
 
-/// Starts the job that compares the end of an archive with the cluster's, and reports a written one.
+/// Starts the job that finds the lost end of an archive, and reports the end of a written one.
 pub fn start_end_reports<K: Register + 'static>(
     segments: &SegmentFolder,
     kms: impl FnOnce(watch::Receiver<bool>) -> K,
