@@ -156,7 +156,7 @@ class Fire:
         bodies = [path.read_bytes() for path in Path("opened").rglob("*") if path.is_file()]
         found = {int(it) for body in bodies for it in re.findall(rb"\|(\d{9})\|P\|", body)}
         require(len(found) == self._copied > 0, f"all {self._copied} copied messages open")
-        require(NOT_COPIED in opened, f"and the rest is named: {opened}")
+        require(NOT_COPIED in opened, "and the rest is named")
         require("adopt the copy" in self._output, "nothing advises to give the copy up")
 
         output = self._play_restore("restored")
