@@ -39,7 +39,7 @@ pub struct Principal {
 pub struct LoginAttributes {
     /// Whether a console holds the key.
     pub console: bool,
-    /// Whether the operator's own key has opened the session, by a link. Policies then see no login.
+    /// Whether the operator's own key has opened it, by a link. Policies then see no login.
     pub by_link: bool,
     /// Whether the provider's settings list the subject.
     pub listed: bool,

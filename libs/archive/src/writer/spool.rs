@@ -44,7 +44,7 @@ impl Spool {
     }
 
     /// Records that the archive with this name needs no recovery before the spool's segments: it
-    /// has no open flows, or they continue here. Its segments that are not closed have these `ends`.
+    /// has no open flows, or they continue here. Its unclosed segments have these `ends`.
     pub(super) fn set_predecessor(&self, name: &str, ends: &[PendingTruncation]) -> io::Result<()> {
         let lines: String = ends.iter().map(PendingTruncation::line).collect();
         sys::file::write_atomic(&self.dir.join(ENDS), lines.as_bytes(), 0o600)?;

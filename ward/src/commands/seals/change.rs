@@ -327,8 +327,8 @@ impl Output for ProvedView {
         if self.added {
             format!(
                 "{name} is added and proved: {description}\n\
-                 Earlier backups do not open with it. A scheduled one follows; to save one yourself: \
-                 ward backup save --out FILE\n"
+                 Earlier backups do not open with it. Unless backups are scheduled, save a new \
+                 one: ward backup save --out FILE\n"
             )
         } else {
             format!("{name} is proved: {description}\n")
