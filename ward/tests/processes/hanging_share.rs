@@ -150,7 +150,7 @@ fn the_successor_of_a_killed_core_serves_while_its_archive_hangs() {
 #[ignore = "ci: needs root"]
 fn a_core_archives_on_a_share_whose_modes_are_fixed() {
     let server = Server::hl7();
-    let Some((mut stack, _share, device)) = core_on_share(&server, Share::mount_with_fixed_modes)
+    let Some((mut stack, share, device)) = core_on_share(&server, Share::mount_with_fixed_modes)
     else {
         return;
     };
@@ -159,7 +159,20 @@ fn a_core_archives_on_a_share_whose_modes_are_fixed() {
     send_messages(device, &[message(0)]);
     until_printed(&stack, "archive list", "mon-1");
     stack.stop();
-    assert!(!stack.dir().join("core/archive-spool").exists());
+    let spool = stack.dir().join("core/archive-spool");
+    assert!(!spool.exists());
+
+    share.hang();
+    stack.start();
+    send_messages(device, &[message(1)]);
+    wait_for("the spool", || spool.exists().then_some(()));
+
+    share.resume();
+    wait_for("the spool's move", || (!spool.exists()).then_some(()));
+    let expected = [0, 1].map(message).concat();
+    wait_for("both messages", || {
+        (joined(&stack, "mon-1", "to-service") == expected).then_some(())
+    });
 }
 
 #[test]

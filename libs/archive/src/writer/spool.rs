@@ -4,7 +4,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use common::known_store::unless_absent;
@@ -215,14 +215,27 @@ impl Spool {
 
 fn copy(from: &Path, dir: &Path, name: &str) -> io::Result<()> {
     let unfinished = dir.join(format!(".{name}{UNFINISHED}"));
-    let copied =
-        fs::copy(from, &unfinished).and_then(|_| sys::durable::sync(&File::open(&unfinished)?));
+    let copied = copy_durably(from, &unfinished);
     if copied.is_err() {
         // It would occupy the rest of a full disk.
         drop(fs::remove_file(&unfinished));
     }
     copied?;
     sys::file::rename(&unfinished, &dir.join(name))
+}
+
+/// `fs::copy` would change the mode, which an SMB share may refuse.
+fn copy_durably(from: &Path, to: &Path) -> io::Result<()> {
+    let mut source = File::open(from)?;
+    let mut target = File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(source.metadata()?.mode())
+        .open(to)?;
+
+    io::copy(&mut source, &mut target)?;
+    sys::durable::sync(&target)
 }
 
 const ACCEPTED: &str = "accepted";
