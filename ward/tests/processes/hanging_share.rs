@@ -159,7 +159,7 @@ fn a_core_archives_on_a_share_whose_modes_are_fixed() {
     send_messages(device, &[message(0)]);
     until_printed(&stack, "archive list", "mon-1");
     stack.stop();
-    let spool = stack.dir().join("core/archive-spool");
+    let spool = stack.dir().join("core/identity/archive-spool");
     assert!(!spool.exists());
 
     share.hang();
@@ -202,7 +202,7 @@ fn a_copy_that_hangs_delays_no_device_and_no_restart_and_catches_up() {
     stack.stop();
     stack.start();
     send_messages(device, &[message(2)]);
-    assert!(!stack.dir().join("core/archive-spool").exists());
+    assert!(!stack.dir().join("core/identity/archive-spool").exists());
 
     let fault = "copy does not answer";
     until_printed(&stack, &status, fault);
