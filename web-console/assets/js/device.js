@@ -399,8 +399,7 @@ function events({ events: all, history, without_payloads_at: cores, has_former_a
   );
   const audited = all.filter((it) => it.kind === "audited");
   const omission = `It archives no payloads at ${cores.join(", ")}: its traffic is only counted.`;
-  const former =
-    "What was lost with a former archive is not listed. `ward archive register` names that archive.";
+  const former = "What was lost with a former archive is not listed. See `ward archive register`.";
   const unlisted = [
     ...(cores.length > 0 ? [note("info", omission)] : []),
     ...(has_former_archive ? [note("info", ...withCode(former))] : []),
