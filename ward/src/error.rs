@@ -27,7 +27,8 @@ pub(crate) struct Reason(Cow<'static, str>);
 impl Reason {
     /// Another `ward up` holds the data directory.
     pub(crate) const LOCKED: Self = Self::named("LOCKED");
-    /// The directory holds no cluster, or only a part of one.
+    /// The folder has no cluster, identity or archive. Set `--data-dir`, `WARD_HOME` or
+    /// `--archive-dir`.
     pub(crate) const NO_CLUSTER: Self = Self::named("NO_CLUSTER");
     /// The directory holds a cluster of another size.
     pub(crate) const NODES_FIXED: Self = Self::named("NODES_FIXED");
@@ -37,11 +38,12 @@ impl Reason {
     pub(crate) const VERSION_NEWER: Self = Self::named("VERSION_NEWER");
     /// An argument is well formed and yet cannot be used.
     pub(crate) const INVALID_ARGUMENT: Self = Self::named("INVALID_ARGUMENT");
-    /// Something that was checked is not as it must be.
+    /// Something that was checked is not as it must be. Each line marked `fail` says what to do.
     pub(crate) const CHECK_FAILED: Self = Self::named("CHECK_FAILED");
-    /// A route or service is stored, and a gateway cannot apply it.
+    /// The route or service is stored, but a gateway cannot apply it: see `ward route list --state
+    /// failed`.
     pub(crate) const NOT_APPLIED: Self = Self::named("NOT_APPLIED");
-    /// A file must not be installed as firmware.
+    /// Do not install this file. The message says why it is not approved firmware for that device.
     pub(crate) const NOT_APPROVED: Self = Self::named("NOT_APPROVED");
     pub(crate) const CONFLICT: Self = Self::named("CONFLICT");
     /// A certificate has expired: the caller's, or a node's.
@@ -55,6 +57,8 @@ impl Reason {
     pub(crate) const OPEN_FAILED: Self = Self::named("OPEN_FAILED");
     pub(crate) const STORAGE_FULL: Self = Self::named("STORAGE_FULL");
     pub(crate) const AUDIT_UNAVAILABLE: Self = Self::named("AUDIT_UNAVAILABLE");
+    /// An audit log was changed, cut or replaced. The message names node, file and line. Keep the
+    /// files as they are: later records do not repair it.
     pub(crate) const AUDIT_BROKEN: Self = Self::named("AUDIT_BROKEN");
     pub(crate) const UNAVAILABLE: Self = Self::named("UNAVAILABLE");
     pub(crate) const DENIED: Self = Self::named("DENIED");

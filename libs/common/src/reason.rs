@@ -59,21 +59,22 @@ impl FromStr for IdentityRefusal {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Reason {
-    /// No such key.
+    /// No such key or version: see `ward key list`. After a restore, it may have been lost.
     KeyNotFound,
     /// The key is disabled, with all its versions.
     KeyDisabled,
-    /// This version of the key is disabled.
+    /// This version of the key is disabled: see `ward key show`.
     VersionDisabled,
-    /// This version of the key is below the minimum that was set.
+    /// This version of the key is below the minimum that was set: see `ward key show`.
     VersionTooOld,
-    /// No such alias.
+    /// No such alias: see `ward key alias list`.
     AliasNotFound,
-    /// No such import under way, or not for this key or caller.
+    /// The import's parameters are used, expired, or for another key or caller. Get new ones, and
+    /// encrypt again.
     ImportInvalid,
     /// The same material was imported before.
     MaterialKnown,
-    /// The key is of a type that is for something else.
+    /// The key has the wrong type for this operation: see `ward key show`.
     KeyUsage,
     /// Another key has this name.
     NameTaken,
@@ -87,53 +88,64 @@ pub enum Reason {
     DeviceRevoked,
     /// No such gateway.
     GatewayNotFound,
-    /// The request conflicts with the current state, such as a newer revision.
+    /// The request conflicts with the current state, as when a colleague has changed the same thing
+    /// meanwhile. Read it again, and repeat the change.
     Conflict,
-    /// The request is malformed.
+    /// The request is malformed, or a guard refuses it. The message says what to change.
     InvalidArgument,
     /// Wrong key, wrong context or changed data; these are never distinguished.
     OpenFailed,
-    /// Wrong key, wrong message or changed signature; these are never distinguished.
+    /// Wrong key, wrong message or changed signature; these are never distinguished. A line end is
+    /// enough. For a backup: it is damaged, so use another copy.
     VerifyFailed,
-    /// No policy permits the request, one forbids it, or the identity is refused.
+    /// No policy permits the request, or one forbids it: see `ward policy explain`. Or the identity
+    /// was revoked, has ended, or has enrolled again elsewhere.
     Denied,
-    /// The policies require an approval: a second operator gives it first.
+    /// A second operator must approve the request with `ward approve`. Then repeat the command.
     ApprovalRequired,
-    /// No such request waits for a second operator.
+    /// The request was used or rejected, or is older than 24 hours. Repeat the change, and then
+    /// approve it.
     ApprovalNotFound,
     /// No certificate, or one that the cluster does not know.
     Unauthenticated,
-    /// The certificate's dates are past.
+    /// The certificate's dates are past. It renews by itself once most nodes run unsealed, so check
+    /// them and the clocks.
     CertificateExpired,
-    /// The certificate is of another cluster or for another role.
+    /// The certificate or token is of another cluster, of a retired authority, or for another role.
+    /// Check `--endpoint` and `--ca-sha256`, or enrol again.
     CertificateForeign,
-    /// The join token is unknown, used or past its date.
+    /// The invitation is unknown, used or expired. Create a new one. Repeating `ward enroll` in the
+    /// same folder is safe.
     TokenInvalid,
-    /// The node lacks the root key.
+    /// The node lacks the root key. `ward cluster status` says which seal it needs.
     Sealed,
-    /// Only the leader does this.
+    /// Only the leader serves this call. Its address is in the metadata `ward-leader`.
     NotLeader,
-    /// No leader is known.
+    /// No leader is known. If that lasts, half of the nodes or more are down or cut off.
     NoLeader,
-    /// A majority of nodes cannot be reached.
+    /// A majority of nodes cannot be reached. Start them in any order, and check their peer port.
     NoQuorum,
     /// The node cannot prove that its answer would be current.
     NotLinearizable,
-    /// The permissions moved between decision and apply.
+    /// The permissions changed while the request was handled. Repeat it.
     EpochMoved,
     /// Too much work at once.
     Overloaded,
-    /// The caller has used up its quota; `Error::retry_after` may say for how long.
+    /// The caller has used up its quota, which can be a sign of theft. The answer says when to try
+    /// again.
     Quota,
     /// The time given was not enough.
     Deadline,
-    /// No node can be reached.
+    /// No node answers: check their API port, and `endpoints.toml` in the identity's folder. Or the
+    /// request needs a backup, and backups fail.
     Unavailable,
-    /// No audit record can be made durable, so no secret leaves.
+    /// The node cannot write its audit log, so no secret leaves. Check its disk, and whether your
+    /// change was made.
     AuditUnavailable,
     /// The disk is full.
     StorageFull,
-    /// The data was written by a newer version.
+    /// A newer version of Ward wrote the data, or the node does not know this call. Run that
+    /// version.
     VersionNewer,
     /// No such object in the archive; no such secret, or version of one.
     ObjectNotFound,
@@ -143,17 +155,19 @@ pub enum Reason {
     NodeRemoved,
     /// What is left would be no quorum.
     QuorumAtRisk,
-    /// The node cannot take leadership over now.
+    /// That node is a learner, behind, sealed, unreachable or less healthy than the leader. Name
+    /// another.
     CannotLead,
     /// A file or folder is missing, unreadable or malformed.
     Storage,
-    /// Another process holds the lock on a folder or file that is needed.
+    /// The same node or gateway already runs, or another process holds the lock on its folder.
     Locked,
-    /// A listener's port is taken.
+    /// A listener's port is taken. `ss -ltnp` shows by which process.
     PortInUse,
-    /// The directory belongs to no cluster yet.
+    /// The directory belongs to no cluster yet. Run `ward init` or `ward enroll`, or correct
+    /// `data_dir`.
     NotInitialised,
-    /// The directory belongs to a cluster already.
+    /// The directory has an identity already. Name another `--out`.
     AlreadyInitialised,
     /// An error of Ward itself.
     Internal,

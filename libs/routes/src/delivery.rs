@@ -9,6 +9,8 @@ use common::text::counted;
 use common::time::rounded;
 use serde::Serialize;
 
+pub use crate::faults::CORE_UNREACHABLE;
+
 /// Of two verdicts on one route, the greater counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -350,8 +352,6 @@ impl fmt::Display for SpareFault {
 
 /// The reason of a route that an order stops. That is no fault.
 pub const CONTAINED: &str = "DEVICE_CONTAINED";
-
-pub const CORE_UNREACHABLE: &str = "CORE_UNREACHABLE";
 
 /// An edge uses one core for a route that another core serves too.
 pub const CORE_NOT_LISTED: &str = "CORE_NOT_LISTED";

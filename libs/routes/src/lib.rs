@@ -8,12 +8,14 @@
 //! * The fields by name, as in CSV: `fields.rs`
 //! * Routes that lead back to themselves: `graph.rs`
 //! * Whether a route delivers, as gateways and nodes report it: `delivery.rs`
+//! * The reasons of a gateway's faults: `faults.rs`
 //! * Which services the policies let a device reach: `flow_policy.rs`
 
 mod allow_mode;
 #[cfg(feature = "checks")]
 pub mod check;
 pub mod delivery;
+mod faults;
 #[cfg(feature = "checks")]
 pub mod fields;
 #[cfg(feature = "flow-policy")]
@@ -30,6 +32,7 @@ mod route;
 pub mod values;
 
 pub use self::allow_mode::{AllowMode, RulesDigest};
+pub use self::faults::*;
 pub use self::graph::RouteGraph;
 pub use self::reverse::ReverseRoute;
 pub use self::route::*;

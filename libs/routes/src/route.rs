@@ -240,42 +240,6 @@ pub const FROM_ANY: &str = "any";
 /// take a route that listens at its server's address for a loop unless it has a profile.
 pub const INLINE: &str = "inline";
 
-/// The reason in a gateway's health while an entry lacks its firewall rules.
-pub const NO_FIREWALL_RULES: &str = "NO_FIREWALL_RULES";
-
-/// The reason in a gateway's health while its host lacks the address of a listener.
-pub const ADDRESS_LOST: &str = "ADDRESS_LOST";
-
-/// The reason in the health of a group's gateways while none of them has their floating address.
-pub const ADDRESS_UNASSIGNED: &str = "ADDRESS_UNASSIGNED";
-
-/// The reason in a gateway's health while nothing checks rules that were loaded by hand.
-pub const FIREWALL_UNCONFIRMED: &str = "FIREWALL_UNCONFIRMED";
-
-/// The reason in a box's health while another firewall on its host drops traffic without a route.
-pub const BRIDGE_BLOCKED: &str = "BRIDGE_BLOCKED";
-
-/// The reason in a box's health while a flush of nftables would let its device pass in plain text.
-pub const NO_BACKSTOP: &str = "NO_BACKSTOP";
-
-/// The reason in a gateway's health once several hosts have run with its identity.
-pub const IDENTITY_SHARED: &str = "IDENTITY_SHARED";
-
-/// The reason in a gateway's health while another firewall on its host drops traffic of routes.
-pub const HOST_FIREWALL: &str = "HOST_FIREWALL";
-
-/// The reason in a box's health while its rules apply to the wrong port.
-pub const CABLES_SWAPPED: &str = "CABLES_SWAPPED";
-
-/// The reason in a core's health while its ledger does not begin with the cluster's anchor.
-pub const LEDGER_DIVERGED: &str = "LEDGER_DIVERGED";
-
-/// The reason in a core's health while it does not maintain a folder of `[[archive.adopt]]`.
-pub const ADOPTION_FAILED: &str = "ADOPTION_FAILED";
-
-/// The reason in a core's health while closed segments do not reach its `[archive.store]`.
-pub const ARCHIVE_COPY_FAILING: &str = "ARCHIVE_COPY_FAILING";
-
 /// The time that a containment order has left to wait for such an edge. It means no limit.
 pub const BYPASSED_WAIT: Duration = Duration::from_millis(u32::MAX as u64);
 

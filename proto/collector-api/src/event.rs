@@ -10,7 +10,7 @@ use crate::v1::Event;
 pub enum EventKind {
     /// A device had its first flow.
     DeviceNew,
-    /// A device had its first flow to the service `subject`; also follows [`Self::DeviceNew`].
+    /// A device had its first flow to the service `subject`; also follows `device_new`.
     ConversationNew,
     /// A device states another software version in the fact `subject`: `before`, `after`.
     VersionChanged,

@@ -12,57 +12,61 @@ use crate::v1::Refused;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Display, EnumIter, EnumString, IntoStaticStr)]
 #[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum RefusalReason {
-    /// No route of the listener permits `source`. With a device, `permitted` has its route's
-    /// networks.
+    /// The sender's address is in the `from` of no route of that listener. With a device,
+    /// `permitted` has its route's networks.
     #[strum(serialize = "SOURCE_DENIED")]
     SourceNotPermitted,
-    /// The core's service does not permit the device's address; from the core, with `permitted`.
+    /// The `from` of the core's service lacks the device's address. `permitted` has its networks.
     #[strum(serialize = "SERVICE_SOURCE_DENIED")]
     ServiceSourceNotPermitted,
-    /// A core's listener for connections to the device does not permit `source`; with `permitted`.
+    /// A server connects to the device from an address that the reverse route's `from` lacks.
+    /// `permitted` has its networks.
     #[strum(serialize = "SERVER_SOURCE_DENIED")]
     ServerSourceNotPermitted,
-    /// A connection of the proxy at `source` did not begin with a PROXY header; without a device.
+    /// A load balancer that `accept_proxy` names has sent no PROXY header within 5 s.
     NoProxyHeader,
-    /// A containment order forbids the flow. Also a reason of cut flows.
+    /// A containment order forbids the flow: see `ward device show`. Also a reason of cut flows.
     DeviceContained,
-    /// No policy permits the flow, unless `detail` names another cause. Also a reason of cut flows.
+    /// A policy forbids the flow, the service's `devices` lacks the device, or the protocols of
+    /// route and service differ. Also a reason of cut flows.
     Denied,
-    /// The gateway does not know the device, or lacks a lease of the KMS. Also a reason of cut
-    /// flows.
+    /// The gateway has not got the device from the KMS. Or the device has an offline allowance, and
+    /// the KMS has been away for longer, or since the host booted. Also a reason of cut flows.
     NoLease,
-    /// The certificate of the tunnel has expired by the clock of the gateway that checked it.
+    /// The device's certificate has expired by the clock of the gateway that checked it. Check the
+    /// clocks, and the connection to the KMS.
     CertificateExpired,
     /// The core has no service of the name in the route.
     ServiceUnknown,
     /// The device or the gateway has too many connections at a time.
     Overloaded,
-    /// The TLS handshake with the device failed, or its TLS is too old; `detail` says which.
+    /// The TLS handshake with the device failed, or its TLS is too old. The edge's log says which.
     DeviceTls,
-    /// The edge has no tunnel to any core of the route; `detail` has the last core and its error.
+    /// No core gateway of the route answers. Start one, or check the way to its tunnel port.
     CoreUnreachable,
-    /// The TLS handshake of a tunnel from `source` failed at a core; without a device.
+    /// The TLS handshake of a tunnel failed at a core.
     TunnelTls,
-    /// The server's host refused the connection: nothing listens there. From a core, with its
-    /// address.
+    /// The server's host refused the connection. Start the server, or correct the service's
+    /// `upstream`.
     UpstreamRefused,
-    /// The server's host did not answer, or has no address. From a core, with the system's error.
+    /// The server's host did not answer the core, or its name has no address.
     UpstreamUnreachable,
-    /// The TLS handshake with the server failed. From a core, with the error.
+    /// The TLS handshake with the server failed. The core's log has the cause.
     UpstreamTls,
-    /// The server's address leads back to a listener of the same route.
+    /// `upstream`, `plain` or `target` leads back to Ward. Give the server's or the device's own
+    /// address. Each round has archived another copy of the message.
     RouteLoop,
-    /// A server connects to the device, and no edge offers a tunnel for that.
+    /// A server connects to the device, and no edge with a reverse route for it answers.
     EdgeUnreachable,
     /// A server connects to the device, which refuses the connection or does not answer.
     DeviceUnreachable,
-    /// The route's `allow` refuses a message; `detail` is `RULE: KIND`, or what was malformed.
+    /// The route's rules forbid a message, or it is malformed. `detail` names the rule.
     MessageRefused,
-    /// With `keep_source`, a server has sent to the device what no flow could carry, and the core's
-    /// host has not forwarded it. `detail` has the addresses.
+    /// With `keep_source`, a server has sent to the device outside any connection or session, and
+    /// the core's host has not forwarded it. The core's log says `answers dropped`.
     AnswerDropped,
     /// The device has closed its connection without waiting for an answer, and the gateway has
-    /// given up its message; `detail` says why.
+    /// given up its message. Check what the server lacks. The log says `data of the device lost`.
     MessageLost,
 }
 

@@ -9,20 +9,24 @@ use crate::telemetry;
 pub(super) enum DropReason {
     /// It is older than `max_delay_ms`.
     Late,
-    /// The flow of its session was refused, or has ended.
+    /// The session was refused or cut, or no tunnel could be made: see `ward device diagnose`. It
+    /// is tried again after a second.
     NoFlow,
-    /// No `from` has its source.
+    /// The sender's address is in no route's `from`.
     SourceDenied,
+    /// The route has more than 2 000 datagrams a second in one direction.
     RateLimit,
-    /// Its route has opened too many sessions in a short time.
+    /// The route opens more than 10 sessions a second, after a burst of 128.
     SessionLimit,
+    /// 256 KiB of the session wait for the tunnel, or the gateway is short of memory.
     QueueFull,
-    /// By the kernel.
+    /// The kernel dropped it. Set `net.core.rmem_max` to 4194304 or more, and restart the gateway.
     ReceiveBuffer,
-    /// ICMP has reported that it did not reach a server.
+    /// ICMP reports that the server does not listen. The session continues.
     Unreachable,
+    /// The kernel did not send it: it has no route, or a full buffer (`net.core.wmem_max`).
     SendFailed,
-    /// IPv6 permits 20 bytes more than a record has.
+    /// It has more than 65 507 bytes, which only IPv6 permits.
     TooLarge,
 }
 

@@ -8,43 +8,119 @@ use crate::decision::{UNCLEAR_SYSTEM, UNNAMED_MODEL};
 /// What a finding is about. Each has a file in `rules`, and an arm in `resolution`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
+    /// An advisory affects the device. Resolved when it no longer does, as with a new version, or
+    /// when the advisory is withdrawn or removed.
     Advisory,
-    /// What [`Rule::Advisory`] cannot decide.
+    /// Ward cannot tell whether an advisory applies. A person answers with `ward finding answer`.
     Question,
+    /// Medium. The archive lacks bytes of the device. Resolved when it has sent again, and 7 days
+    /// have passed without a gap.
     ArchiveGap,
+    /// Medium; high from 7 days before. The certificate of a device, listener or server expires
+    /// within 30 days. Resolved when a connection uses a new one.
     Certificate,
+    /// Medium; an alarm. The device's fingerprint, MAC address or EUI-64 has a value that it never
+    /// had, without a planned absence or a new enrolment. Resolved when it has sent again, and 7
+    /// days have passed.
     ChangedIdentity,
+    /// High. A password of HTTP, MQTT, DICOM, ASTM or FTP crosses a link without TLS. Resolved when
+    /// device and server use TLS, or after three days of traffic without one. Change the password
+    /// then: the archive has it. Gateways search the first 64 KiB of a connection (1 KiB on `tcp`
+    /// routes), and miss passwords in JSON, XML and MSH-8.
     ClearPassword,
+    /// Low or medium. Zeek sees an unencrypted connection outside Ward. Resolved after 30 days
+    /// without one.
     ClearTextService,
+    /// High; medium for unknown criticality. A segment, or the containment of another device,
+    /// filters life support although nobody chose that. Resolved when the rules exempt the device,
+    /// or you confirm it with `--include`.
     CutOff,
+    /// Low. The device uses a name such as `STORESCU`. Resolved when it states another.
     DefaultName,
+    /// Medium or high. A disk of Ward has little space, or less than 14 days left. Resolved a
+    /// quarter above the threshold.
     DiskSpace,
+    /// Low or medium. Two devices state the same AE title or EUI-64. Resolved when one is renamed
+    /// or retired.
     DuplicateName,
+    /// High; `KEV` if the catalog lists the system's family. The support of the operating system or
+    /// the model has ended. Resolved when you declare a supported system or a later date, but not
+    /// when you clear the field.
     EndOfSupport,
+    /// High; low for the hospital's own addresses. A host has a connection with an address that a
+    /// threat feed lists, or a device's firmware has a listed digest. Resolved when the indicator
+    /// is revoked, after 30 days without that traffic, or with another version.
     Indicator,
+    /// Low to high, by the data that the device holds. Its maker declares that it cannot encrypt
+    /// stored data, or cannot demand a second factor. Resolved when `yes` or `n/a` is declared.
     Mds2,
+    /// Low or medium. An unknown host connects to a service's server, uses a DICOM or HL7 port, or
+    /// is refused at a route. Resolved when it is matched to a device, its port is closed, or after
+    /// 30 days without that traffic.
     NotEnrolled,
+    /// Medium. A secret below `device/ID/` is older than a year, or than the device's
+    /// `--password-max-age`. Resolved when a new one is confirmed. Names with `licen` count as
+    /// licence keys, and never become too old.
     OldPassword,
+    /// Medium. A segment has no imported scan from the last 90 days, or its `--scan-every`.
+    /// Resolved when a new scan reaches a port of one of its devices.
     OldScan,
+    /// Low to high. The device has traffic outside its routes, other than DNS, NTP and the like.
+    /// Resolved when a route carries it, a box drops it, or after 30 days without it.
     PastWard,
+    /// High. A connection is unencrypted by an emergency order. Resolved when the next one uses the
+    /// tunnel.
     Plaintext,
+    /// High. A revoked or replaced key is used. Resolved when it has been unused for 7 days.
     RefusedIdentity,
+    /// Medium; high for life support. A server rejects the device's messages. Resolved when it
+    /// accepts them again.
     Rejected,
+    /// Medium or high. nmap finds Telnet, FTP, SMB, RDP, VNC or the like. Resolved when a later
+    /// scan of that port finds it closed.
     RiskyPort,
+    /// An nmap script reports a vulnerability, and its severity. Resolved when the same scripts no
+    /// longer do, or the port is closed.
     ScanVulnerability,
+    /// Low to high. The device has traffic that its segment forbids; a second, high finding opens
+    /// if the firewall lets it through. Resolved when you permit it, or after 30 days without it.
     SegmentViolation,
+    /// Medium; high for life support. The device has paused for much longer than usual. Resolved
+    /// when it sends, is absent as planned, or is contained.
     Silent,
+    /// Low. The support of the operating system or the model ends within a year.
     SupportEnding,
+    /// An alert of Suricata involves the device, with the alert's severity. Resolved after 30 days
+    /// without another.
     SuricataAlert,
+    /// Medium; high for life support. The model has approved firmware, and the device has another
+    /// version. Resolved when its declared and its reported version are approved.
     UnapprovedFirmware,
+    /// A question. The operating system is too vague to find its end of support, such as `Windows
+    /// 10`. Declare edition and release.
     UnclearSystem,
+    /// Medium; high for queries; an alarm. A message breaks the route's rules, or its type is new
+    /// for the device's model. Resolved when the device has sent again, and 7 days have passed.
     UnexpectedMessage,
+    /// A question. A model is known only by its order number, so any advisory of its vendor may
+    /// apply. Declare its name.
     UnnamedModel,
+    /// Low. nmap has found a port open, and Zeek sees no data on it for 30 days, or it has no known
+    /// use. Resolved when the port is used, permitted in the segment, or closed.
     UnusedPort,
+    /// Low. A route of the cluster, or a permanent entry of a segment, has had no traffic for 30
+    /// days. Resolved when it is used or removed.
     UnusedRoute,
+    /// Low; high with another alarm that day; an alarm. The device has far more traffic with a
+    /// service than in the last 28 days. Resolved when it has sent again, and 7 days have passed.
     UnusualVolume,
+    /// Medium; high for SSL 3 or no TLS. A `tls` route carries less than TLS 1.2. Resolved when it
+    /// carries 1.2 or 1.3.
     WeakTls,
+    /// Medium. The device is outside the segments that name its model, or an unknown host is in
+    /// one. Resolved when it is moved or enrolled, or unseen for 30 days.
     WrongSegment,
+    /// Low to high. Zeek's `notice.log` names the device. Resolved after 30 days without another.
     ZeekNotice,
 }
 

@@ -25,7 +25,7 @@ pub(super) fn add_faults(gateways: &mut [GatewayStatus], group_of: impl Fn(&str)
 
         if has_conflict && let Some(condition) = condition {
             condition.faults.push(GatewayFault {
-                reason: "ADDRESS_CONFLICT".to_owned(),
+                reason: routes::ADDRESS_CONFLICT.to_owned(),
                 effect: "at_risk".to_owned(),
                 devices: condition.devices,
                 // The reports do not say since when.

@@ -106,7 +106,7 @@ struct Fault {
 }
 
 const RETIRED: Fault = Fault {
-    reason: "CERTIFICATE_RETIRED",
+    reason: routes::CERTIFICATE_RETIRED,
     warning: "certificate-retired",
     text: "The last known certificate of these is of a retired authority, and opens no new \
            connection",
@@ -115,7 +115,7 @@ const RETIRED: Fault = Fault {
 };
 
 const NOT_STORED: Fault = Fault {
-    reason: "CERTIFICATE_NOT_STORED",
+    reason: routes::CERTIFICATE_NOT_STORED,
     warning: "certificate-not-stored",
     text: "These could not store their renewed certificate, and would start with a former one",
     remedy: "Make the identity folder writable, or free its disk, before the process restarts.",
