@@ -1,4 +1,4 @@
-"""usage: audit_verify.py EXPORT [CA_SHA256,... [ANCHORS ...]]; both come another way: docs/keys/audit.md"""
+"""usage: audit_verify.py EXPORT [CA_SHA256,... [ANCHORS ...]]; both come another way: docs/reference/commands/audit.md"""
 import collections, hashlib, json, re, sys
 if not sys.argv[1:]: sys.exit(__doc__)
 from cryptography import exceptions, x509

@@ -1,6 +1,6 @@
 """usage: report_verify.py REPORT PROOF CA_PEM
 PROOF is REPORT.sig.json, or the output of `ward case show CASE --output json`. CA_PEM is the
-cluster's ca.pem, and must come another way than the report: docs/devices/incidents.md"""
+cluster's ca.pem, and must come another way than the report: docs/guides/incident.md"""
 import base64, hashlib, json, re, sys
 if len(sys.argv) != 4: sys.exit(__doc__)
 from cryptography import exceptions, x509

@@ -1,5 +1,5 @@
 ---
-# Copy this file, and write your own hosts into it. docs/operate/playbook.md lists all variables.
+# Copy this file, and write your own hosts into it. docs/reference/playbook.md lists all variables.
 all:
   vars:
     # Logs in with SSH, and may use sudo.

@@ -1,5 +1,5 @@
 ---
-# Takes Ward off all hosts, and leaves its data: see docs/operate/playbook.md. An interrupted run is
+# Takes Ward off all hosts, and leaves its data: see docs/operate/upgrade.md. An interrupted run is
 # simply repeated.
 
 - name: Import survey.yml

@@ -1,5 +1,5 @@
 ---
-# Brings a site back whose nodes are all lost: see docs/operate/recovery.md. It restores the first
+# Brings a site back whose nodes are all lost: see docs/operate/backup.md. It restores the first
 # node from the backup share, and continues as site.yml. An interrupted run is simply repeated.
 
 - name: Begin a restore

@@ -1,5 +1,5 @@
 ---
-# Gathers one file for whoever helps you: see docs/operate/playbook.md. It changes no host.
+# Gathers one file for whoever helps you: see docs/operate/troubleshooting.md. It changes no host.
 
 - name: Gather a file for support
   hosts: nodes:collector:cores:edges:boxes:console

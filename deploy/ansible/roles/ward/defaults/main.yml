@@ -1,5 +1,5 @@
 ---
-# docs/operate/playbook.md explains these.
+# docs/reference/playbook.md explains these.
 ward_release: "{{ playbook_dir }}/.."
 ward_uid: 921
 ward_wait_seconds: 180

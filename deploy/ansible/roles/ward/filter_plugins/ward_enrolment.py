@@ -92,7 +92,7 @@ def _is_listed(identity: str, site: Table) -> bool:
 
 def _advice(name: str) -> str:
     return (
-        "Mount its disk. To replace it, read docs/operate/playbook.md, "
+        "Mount its disk. To replace it, read docs/operate/recovery.md, "
         f"and add -e ward_replace={name}."
     )
 

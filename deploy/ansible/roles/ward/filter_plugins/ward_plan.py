@@ -342,7 +342,7 @@ class Plan:
             if self._is_new("gateway"):
                 yield f"If it has never run, you can instead delete {STATE}/gateway/gateway.toml."
             else:
-                yield "If it is a clone, see docs/operate/gateways.md#two-hosts-with-one-identity."
+                yield "If it is a clone, see docs/operate/troubleshooting.md#a-gateway-was-cloned."
         if not self._is_new("gateway"):
             return
 

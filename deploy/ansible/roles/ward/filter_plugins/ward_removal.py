@@ -33,7 +33,7 @@ def removal_problems(hostvars: Table, site: Table, users: str, despite: str) -> 
     return [
         "Nothing was removed, since these may still need Ward:",
         *left,
-        f"See docs/operate/playbook.md. To cut them off, name each: {override}",
+        f"See docs/operate/upgrade.md. To cut them off, name each: {override}",
     ]
 
 

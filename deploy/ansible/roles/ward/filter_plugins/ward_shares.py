@@ -102,7 +102,7 @@ def _problems(name: str, share: Table, state: Table) -> Iterator[str]:
         yield (
             f"{share['point']} is mounted, and /etc/fstab does not have it as {VARIABLES[name]} "
             "says. Correct the inventory, or write `mounted` there. To change the share, unmount "
-            "it as docs/operate/playbook.md describes."
+            "it as docs/reference/playbook.md describes."
         )
 
 

@@ -20,7 +20,7 @@
         msg: |-
           {{ ward_with_seal.stderr }}
           The playbook takes --from-generation N as -e ward_from_generation=N, and --allow-older as
-          -e ward_allow_older=true. See docs/operate/recovery.md.
+          -e ward_allow_older=true. See docs/reference/cluster.md.
       when: ward_with_seal.rc != 0 and '--shares' not in ward_with_seal.stderr
 
     - name: Open the backup with shares
