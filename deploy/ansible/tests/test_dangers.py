@@ -15,6 +15,8 @@ DANGEROUS = [
     ("gateway", KEEP, DEVICE + "keep_days = 1"),
     ("gateway", 'archive.mode = "on"', 'archive = {mode = "on", device = [{keep_days = 9000}]}'),
     ("gateway", KEEP, DEVICE + "payloads = false"),
+    ("gateway", KEEP, DEVICE + "durable = true"),
+    ("gateway", KEEP, KEEP + 'archive.fail_mode = "stop"'),
     ("gateway", DEVICE + "keep_days = 40", KEEP),
     ("gateway", PROFILE + 'tls.ca = "ca.pem"', PROFILE),
     ("gateway", PROFILE + "tls = {}", PROFILE),
@@ -26,7 +28,8 @@ DANGEROUS = [
 ]
 HARMLESS = [
     ("gateway", KEEP, DEVICE + "keep_days = 40"),
-    ("gateway", KEEP, DEVICE + "durable = true"),
+    ("gateway", KEEP, DEVICE + "durable = false"),
+    ("gateway", DEVICE + "durable = true", "threads = 2\n" + DEVICE + "durable = true"),
     ("gateway", DEVICE + "payloads = false", "threads = 2\n" + DEVICE + "payloads = false"),
     ("gateway", PROFILE, PROFILE + 'tls.ca = "ca.pem"'),
     ("gateway", PROFILE + 'tls.ca = "ca.pem"', PROFILE + 'tls.pinned = "server.pem"'),

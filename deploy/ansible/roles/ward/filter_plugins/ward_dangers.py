@@ -51,7 +51,7 @@ def dangers(plan: Table, found: Table) -> list[str]:
         for core in before.get("core", []):
             core["address"] = plan["moved_cores"].get(core["id"], core["address"])
 
-        for find_risks in (_losses, _device_losses, _plain_text):
+        for find_risks in (_losses, _device_losses, _waits, _plain_text):
             problems += [
                 f"{service}.toml, {risk}. Correct the inventory, or add -e ward_confirm=true."
                 for risk in find_risks(before, after)
@@ -82,6 +82,24 @@ def _device_losses(before: Table, after: Table) -> Iterator[str]:
             yield f"archive.device: keep_days = {days} deletes messages of {name}"
         if device.get("payloads") is False:
             yield f"archive.device: payloads = false archives no more messages of {name}"
+
+
+def _waits(before: Table, after: Table) -> Iterator[str]:
+    for who in sorted(_waiting(after) - _waiting(before)):
+        yield f"archive: {who} would wait, also with alarms, while the archive cannot store"
+
+
+def _waiting(settings: Table) -> set[str]:
+    """The devices whose own entry makes them wait for the archive, and `[archive]` for all."""
+    archive = settings.get("archive", {})
+    tables = {str(device.get("id")): device for device in archive.get("device", [])}
+    tables["every device"] = archive
+
+    return {
+        who
+        for who, table in tables.items()
+        if table.get("fail_mode") == "stop" or table.get("durable") is True
+    }
 
 
 def _plain_text(before: Table, after: Table) -> Iterator[str]:
