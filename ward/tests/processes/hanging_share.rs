@@ -182,7 +182,15 @@ fn a_copy_that_hangs_delays_no_device_and_no_restart_and_catches_up() {
     let device = free_address();
     let route = format!("mon-1:hl7@{device}={}", server.address);
     let mut stack = Stack::up(&["--nodes", "1", "--route", &route, "--collector", "off"]);
-    send_messages(device, &[message(0)]);
+    // A core that stops before it has got its data key records a gap instead of the message.
+    let archive = |stack: &Stack, number| {
+        send_messages(device, &[message(number)]);
+        wait_for("the message in the archive", || {
+            let archived = joined(stack, "mon-1", "to-service");
+            archived.ends_with(&message(number)).then_some(())
+        });
+    };
+    archive(&stack, 0);
     stack.stop();
 
     let copy = stack.dir().with_file_name("copy");
@@ -198,7 +206,7 @@ fn a_copy_that_hangs_delays_no_device_and_no_restart_and_catches_up() {
 
     share.hang();
     stack.start();
-    send_messages(device, &[message(1)]);
+    archive(&stack, 1);
     stack.stop();
     stack.start();
     send_messages(device, &[message(2)]);
