@@ -1,5 +1,5 @@
-//! `sys/health`, `sys/seal-status` and `sys/leader`, which need no token. They report success only
-//! if the cluster has accepted this identity, with a quorum, within the last second.
+//! `sys/health`, `sys/init`, `sys/seal-status` and `sys/leader`, which need no token. They report
+//! success only if the cluster has accepted this identity, with a quorum, within the last second.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -33,7 +33,7 @@ struct Cluster {
 impl Health {
     pub(crate) fn serves(path: &str) -> bool {
         let name = path.strip_prefix("/v1/sys/");
-        matches!(name, Some("health" | "seal-status" | "leader"))
+        matches!(name, Some("health" | "init" | "seal-status" | "leader"))
     }
 
     pub(crate) async fn respond(&self, client: &Client, request: &Request) -> Result {
@@ -50,6 +50,7 @@ impl Health {
                     "version": VERSION, "enterprise": false, "cluster_name": name, "cluster_id": id,
                 }),
             ),
+            "sys/init" => (StatusCode::OK, json!({ "initialized": true })),
             "sys/seal-status" => (
                 StatusCode::OK,
                 json!({

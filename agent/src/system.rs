@@ -17,7 +17,8 @@ pub(crate) fn respond(mounts: &Mounts, path: &str, request: &Request) -> Result 
         return Answer::new("", &data).ok();
     }
     if path != "mounts" && !path.starts_with("mounts/") {
-        let remedy = "below sys/ the agent serves only health, seal-status, leader and mounts";
+        let remedy =
+            "below sys/ the agent serves only health, init, seal-status, leader and mounts";
         return Err(Refusal::unknown_path(remedy));
     }
     if request.operation != Operation::Read {

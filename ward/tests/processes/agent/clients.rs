@@ -52,6 +52,7 @@ fn the_programs_of_the_manual_and_the_vault_command_work() {
     let home = granted_application(&nodes, "portal");
     let agent = Agent::start(&home);
     agent.create_key().data();
+    check_hvac_status(&agent);
     check_manual(&agent);
     if !has("vault", &["version"]) {
         return skip("the vault command (install vault)");
@@ -65,6 +66,24 @@ fn the_programs_of_the_manual_and_the_vault_command_work() {
     assert_eq!(on_socket.address, format!("unix://{}", socket.display()));
     let password = vault(&on_socket, "kv get -field=password secret/lab/db");
     assert_eq!(password, "second");
+}
+
+/// What programs call before they use a key.
+fn check_hvac_status(agent: &Agent) {
+    if !has("python3", &["-c", "import hvac"]) {
+        return skip("the status by hvac (install python3 and hvac)");
+    }
+    let program = "import hvac; client = hvac.Client(); \
+        print(client.sys.is_initialized(), client.sys.is_sealed(), client.is_authenticated(), \
+        client.sys.read_health_status().status_code, \
+        client.sys.read_health_status(method='GET')['initialized'])";
+
+    let token = fs::read_to_string(&agent.token_file).unwrap();
+    let mut python = client(agent, "python3");
+    python
+        .args(["-c", program])
+        .env("VAULT_TOKEN", token.trim());
+    assert_prints(python.output().unwrap(), &["True False True 200 True"]);
 }
 
 fn check_manual(agent: &Agent) {

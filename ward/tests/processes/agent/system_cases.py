@@ -26,6 +26,7 @@ STATE = [
     Case("HEAD", "sys/health", token=Token.NONE),
     get("sys/seal-status", token=Token.NONE, varying=SERVER, differs=NO_SHARES),
     get("sys/seal-status", token=Token.WRONG, varying=SERVER, differs=NO_SHARES),
+    get("sys/init", token=Token.NONE),
     get("sys/leader", token=Token.NONE),
     post("sys/health", {}, differs=Difference(Reason.ERROR_LIST, 405, "takes GET", ("errors.0",))),
 ]
