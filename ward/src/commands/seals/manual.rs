@@ -51,8 +51,9 @@ impl Output for ManualSealView {
         };
 
         format!(
-            "the cluster is sealed: no node uses a key until `ward unseal`, and gateways follow \
-             their fail mode and each device's offline allowance\n{}",
+            "the cluster is sealed: no node uses a key until `ward unseal`. Gateways continue to \
+             forward; a device stops only when its offline allowance ends, or when its messages \
+             must be archived and no longer can be\n{}",
             cut_off.text()
         )
     }
