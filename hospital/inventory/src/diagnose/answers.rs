@@ -7,6 +7,7 @@ use collector_api::v1;
 use common::status::Status;
 use common::text::counted_ungrouped;
 use common::time::{DAY_MS, age, rounded};
+use protocols::exchange::Rejection;
 
 use super::diagnosis::{Cause, Diagnosis};
 use crate::limits::{
@@ -106,6 +107,7 @@ impl Exchange<'_> {
                 self.rejections(answers)
             );
             let advice = "Check in the receiver's log whether the device needs those requests.";
+            let advice = self.with_seen_address(advice, answers);
             return Some(Diagnosis::bad(Cause::Rejected, why, advice));
         }
         let why = format!(
@@ -115,7 +117,35 @@ impl Exchange<'_> {
         );
         let advice = "Ward has delivered them. Read the reason in the receiver's log, and correct \
                       its settings or the sender's.";
+        let advice = self.with_seen_address(advice, answers);
         Some(Diagnosis::bad(Cause::Rejected, why, advice))
+    }
+
+    /// Adds which address the receiver sees, if it may have rejected the sender for its address.
+    fn with_seen_address(&self, advice: &str, answers: &v1::Answers) -> String {
+        let mut codes = UNKNOWN_SENDER.iter().map(ToString::to_string);
+        if !codes.any(|code| code == answers.rejection) {
+            return advice.to_owned();
+        }
+
+        let named = |role: &str, id: &str| match id {
+            "" => format!("the {role} gateway"),
+            id => format!("the {role} gateway ({id})"),
+        };
+        if self.conversation.id.as_ref().is_some_and(|id| id.reverse) {
+            let edge = named("edge", &self.conversation.edge);
+            return format!(
+                "{advice} A device may also check the sender's address. It sees that of {edge}, \
+                 not the server's."
+            );
+        }
+
+        let core = named("core", &self.conversation.core);
+        format!(
+            "{advice} Many PACS also check the sender's address. Unless the service has \
+             `keep_source`, the server sees the address of {core}, not the device's: register the \
+             device's AE title there with that address."
+        )
     }
 
     /// Without a former answer it may be a device that reads none.
@@ -357,3 +387,11 @@ impl Exchange<'_> {
 /// The kinds of message that carry data, in the protocols that also have probes. A PUBLISH need
 /// not be answered.
 const DELIVERIES: [&str; 4] = ["POST", "PUT", "PATCH", "C-STORE"];
+
+/// How DICOM's servers reject a sender that they do not know: for its calling AE title, without a
+/// reason, or as not authorized.
+const UNKNOWN_SENDER: [Rejection; 3] = [
+    Rejection::DicomAssociation(1, 3),
+    Rejection::DicomAssociation(1, 1),
+    Rejection::DicomStatus(0x0124),
+];

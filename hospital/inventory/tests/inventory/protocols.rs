@@ -4,6 +4,7 @@ use collector_api::tls::TlsVersion;
 use collector_api::v1;
 use inventory::testing::{NOW_MS, conversation};
 use inventory::{Diagnosis, State};
+use protocols::exchange::Rejection;
 
 use crate::diagnoses::{site, state_and_diagnosis};
 
@@ -53,5 +54,25 @@ fn tls_on_a_plain_route_is_named_although_the_device_has_just_got_through() {
             found.why.contains("began with a TLS handshake"),
             "{found:?}"
         );
+    }
+}
+
+#[test]
+fn a_server_that_does_not_know_the_sender_is_said_to_see_the_address_of_the_core() {
+    for (rejection, expected) in [
+        (Rejection::DicomAssociation(1, 3), true),
+        (Rejection::DicomAssociation(1, 7), false),
+        (Rejection::Hl7("AR"), false),
+    ] {
+        let (_, found) = diagnose(|conversation, answers| {
+            conversation.core = "core-7".into();
+            answers.rejecting = true;
+            answers.rejected_ms = NOW_MS - 500;
+            answers.rejection = rejection.to_string();
+        });
+
+        let advice = found.advice.to_string();
+        let names_core = advice.contains("the address of the core gateway (core-7)");
+        assert_eq!(names_core, expected, "{rejection}: {advice}");
     }
 }
