@@ -38,6 +38,7 @@ pub mod networks;
 pub mod offline_allowance;
 #[warn(missing_docs)]
 pub mod operator_role;
+pub mod pem_problem;
 #[warn(missing_docs)]
 pub mod reason;
 pub mod register;

@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use common::error::{Error, Result};
+use common::pem_problem::PemProblem;
 use common::reason::Reason;
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +100,11 @@ impl StoreSettings {
         let mut pem = Vec::new();
         let read = File::open(path).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut pem));
         read.map_err(|error| unusable("the certificates", path, &error.to_string()))?;
+
+        // The HTTP client would find no certificate in it, and then trust no store.
+        if let Some(problem) = PemProblem::of_der(&pem) {
+            return Err(unusable("the certificates", path, &format!("it {problem}")));
+        }
         Ok(Some(pem))
     }
 
@@ -233,5 +239,18 @@ mod tests {
         let refused = read_secret(file.path()).unwrap_err();
         assert!(refused.to_string().contains("chmod 600"), "{refused}");
         assert!(Credentials::parse("[default]\naws_access_key_id = a\n").is_none());
+    }
+
+    #[test]
+    fn an_authority_in_der_is_refused_with_its_conversion() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, b"\x30\x04\x30\x00\x30\x00").unwrap();
+        let settings = StoreSettings {
+            ca: Some(file.path().to_owned()),
+            ..StoreSettings::default()
+        };
+
+        let error = settings.trusted().unwrap_err();
+        assert!(error.message().contains("`openssl x509 -inform der"));
     }
 }

@@ -1,11 +1,9 @@
 //! Files that only their owner should read: keys, passwords, and reports of weaknesses.
 
-use std::collections::BTreeSet;
 use std::fs::{OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
-use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::path::Path;
 
 /// Writes a file that a user has named, with mode 600, also if it exists with another. Links are
 /// followed, and a pipe or device keeps its mode.
@@ -28,26 +26,15 @@ pub fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// Warns once if the mode of a file lets every user read it. Nothing is refused, since that would
 /// stop devices at the next restart. A group may read: services often get their keys that way.
 pub fn warn_if_public(path: &Path) {
-    static WARNED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
     let is_public = path
         .metadata()
         .is_ok_and(|file| file.is_file() && file.mode() & 0o004 != 0);
-    if !is_public
-        || !WARNED
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(path.to_owned())
-    {
-        return;
-    }
-    let warning = format!(
-        "others may read the confidential file {}: chmod 600 it",
-        path.display()
-    );
-    if tracing::dispatcher::has_been_set() {
-        tracing::warn!("{warning}");
-    } else {
-        crate::terminal::print(format_args!("warning: {warning}"));
+
+    if is_public {
+        crate::terminal::warn_once(format!(
+            "others may read the confidential file {}: chmod 600 it",
+            path.display()
+        ));
     }
 }
 

@@ -4,14 +4,33 @@
 //! that has keys, or supervises others, must not end over a message.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::fmt::Display;
 use std::io::{self, Write};
+use std::sync::{Mutex, PoisonError};
 
 /// Prints one line, behind everything that was logged before; errors of standard error are ignored.
 pub fn print(line: impl Display) {
     crate::log::flush();
     write_line(&mut io::stderr().lock(), line);
+}
+
+/// Warns of a file that may be read many times: in the log if the process has one, and otherwise on
+/// standard error. Each text is remembered, so it must not vary without limit.
+pub fn warn_once(warning: String) {
+    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let mut warned = WARNED.lock().unwrap_or_else(PoisonError::into_inner);
+    if warned.contains(&warning) {
+        return;
+    }
+
+    if tracing::dispatcher::has_been_set() {
+        tracing::warn!("{warning}");
+    } else {
+        print(format_args!("warning: {warning}"));
+    }
+    warned.insert(warning);
 }
 
 /// Prints why the process ends, as the one line that users and supervisors read.

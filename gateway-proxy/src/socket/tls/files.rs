@@ -34,7 +34,7 @@ pub trait CertificateSource: Send + Sync + 'static {
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
     /// One cannot be read, or is no PEM.
-    #[error("{0}: give the gateway's user a PEM file that it may read")]
+    #[error("{0}; the gateway's user needs a PEM file that it may read")]
     Unreadable(#[from] common::error::Error),
     /// The key is another certificate's, or of a kind that TLS does not know.
     #[error("{key} is not the key of the first certificate in {chain}")]

@@ -4,6 +4,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use common::pem_problem::PemProblem;
 use rustls_pki_types::CertificateDer;
 use x509_parser::asn1_rs::{Any, Class, FromBer, Tag};
 use x509_parser::oid_registry::OID_PKCS7_ID_SIGNED_DATA;
@@ -16,13 +17,10 @@ pub(super) enum BundleError {
     Empty,
     #[error("is damaged or incomplete: export it again")]
     Damaged,
-    #[error(
-        "has certificates that are joined without a line break: begin each \
-         `-----BEGIN CERTIFICATE-----` on a new line"
-    )]
-    Joined,
-    #[error("is a private key or PKCS#12: export only the certificates, as PEM or .p7b")]
+    #[error("is a private key: name the file of the certificates")]
     Private,
+    #[error("{0}")]
+    Format(PemProblem),
 }
 
 type Certificates = Vec<CertificateDer<'static>>;
@@ -52,9 +50,8 @@ fn from_text(text: &str) -> Result<Certificates, BundleError> {
         return from_binary(&bytes);
     }
 
-    let is_joined = |line: &str| line.contains(END) && line.contains(BEGIN);
-    if text.split(['\r', '\n']).any(is_joined) {
-        return Err(BundleError::Joined);
+    if PemProblem::of(text.as_bytes()) == Some(PemProblem::Joined) {
+        return Err(BundleError::Format(PemProblem::Joined));
     }
     if text.matches(BEGIN).count() != text.matches(END).count() {
         return Err(BundleError::Damaged);
@@ -94,6 +91,10 @@ fn from_binary(bytes: &[u8]) -> Result<Certificates, BundleError> {
 
 /// The certificates of PKCS#7, or the element itself if it begins as a certificate does.
 fn unpack(element: &Element<'_>) -> Result<Certificates, BundleError> {
+    if PemProblem::of_der(element.raw) == Some(PemProblem::Pkcs12) {
+        return Err(BundleError::Format(PemProblem::Pkcs12));
+    }
+
     match elements(element.value.data)?.as_slice() {
         [first, ..] if first.value.tag() == Tag::Sequence => Ok(vec![element.raw.to_vec().into()]),
         [version, ..] if version.value.tag() == Tag::Integer => Err(BundleError::Private),
@@ -218,6 +219,9 @@ mod tests {
         );
         assert_eq!(certificates(&two[50..]), Err(BundleError::Damaged));
         assert_eq!(certificates(request.as_bytes()), Err(BundleError::Empty));
-        assert_eq!(certificates(&pkcs12), Err(BundleError::Private));
+        let format = BundleError::Format(PemProblem::Pkcs12);
+        assert_eq!(certificates(&pkcs12), Err(format));
+        let key = definite(0x30, &[2, 1, 0]);
+        assert_eq!(certificates(&key), Err(BundleError::Private));
     }
 }

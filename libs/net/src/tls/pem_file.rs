@@ -7,6 +7,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use common::error::Error;
+use common::pem_problem::PemProblem;
 use common::reason::Reason;
 
 use super::bundle;
@@ -17,9 +18,20 @@ use super::bundle;
 ///
 /// `INVALID_ARGUMENT` if the file cannot be read, has none, or has a malformed one.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(path)?).collect();
+    let text = read(path)?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let found = found.ok().filter(|all| !all.is_empty());
-    found.ok_or_else(|| missing(path, "certificate"))
+    let found = found.ok_or_else(|| missing(path, "certificate", &text))?;
+
+    // The parser skips such a block. It is no error, since the others may be all that is needed.
+    if PemProblem::of(&text) == Some(PemProblem::Joined) {
+        let problem = PemProblem::Joined;
+        sys::terminal::warn_once(format!(
+            "{} is read only in part, since it {problem}",
+            path.display()
+        ));
+    }
+    Ok(found)
 }
 
 /// Reads what a CA has issued, in the file's order: PEM, DER or PKCS#7.
@@ -40,8 +52,9 @@ pub fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
 ///
 /// `INVALID_ARGUMENT` if the file cannot be read or has no unencrypted key.
 pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
-    let key = PrivateKeyDer::from_pem_slice(&read(path)?);
-    let key = key.map_err(|_| missing(path, "unencrypted private key"))?;
+    let text = read(path)?;
+    let key = PrivateKeyDer::from_pem_slice(&text);
+    let key = key.map_err(|_| missing(path, "unencrypted private key", &text))?;
     sys::private_file::warn_if_public(path);
     Ok(key)
 }
@@ -60,8 +73,11 @@ fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
 }
 
 /// Without the parser's error, which quotes the file.
-fn missing(path: &Path, what: &str) -> Error {
-    let message = format!("{} has no {what} in PEM format", path.display());
+fn missing(path: &Path, what: &str, content: &[u8]) -> Error {
+    let mut message = format!("{} has no {what} in PEM format", path.display());
+    if let Some(problem) = PemProblem::of(content) {
+        message += &format!("; it {problem}");
+    }
     Error::new(Reason::InvalidArgument, message)
 }
 
@@ -85,6 +101,24 @@ mod tests {
             assert_eq!(certificates(file.path()).unwrap().len(), 2);
             assert_eq!(private_key(file.path()).unwrap().secret_der(), [7; 3]);
         }
+    }
+
+    #[test]
+    fn another_format_is_named_with_its_conversion() {
+        let made = rcgen::generate_simple_self_signed(["ca.test".to_owned()]).unwrap();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let refusal = |bytes: &[u8]| {
+            std::fs::write(&file, bytes).unwrap();
+            private_key(file.path()).unwrap_err().message().to_owned()
+        };
+
+        let joined = made.cert.pem().trim_end().to_owned() + &made.signing_key.serialize_pem();
+        assert!(refusal(joined.as_bytes()).contains("without a line break"));
+        assert!(refusal(&made.signing_key.serialize_der()).contains("`openssl pkey -inform der"));
+
+        std::fs::write(&file, made.cert.der()).unwrap();
+        let error = certificates(file.path()).unwrap_err();
+        assert!(error.message().contains("`openssl x509 -inform der"));
     }
 
     #[test]

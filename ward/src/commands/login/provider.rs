@@ -172,7 +172,11 @@ impl Settings {
             }
         }
         if let Some(path) = &self.ca {
-            let failed = |error| Failure::io(format!("cannot read {}", path.display()), &error);
+            let failed = |error| match net::tls::pem_file::certificates(path) {
+                // It also names the format of a file that is no text.
+                Err(error) if path.is_file() => error.into(),
+                Ok(_) | Err(_) => Failure::io(format!("cannot read {}", path.display()), &error),
+            };
             provider.ca_pem = sys::text::read(path).map_err(failed)?;
             // Anybody who reaches a node can read this text.
             if provider.ca_pem.contains("PRIVATE KEY") {
