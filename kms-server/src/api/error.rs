@@ -69,13 +69,14 @@ impl ApiError {
     /// Only the leader does this; none if the cluster has no leader.
     pub(crate) fn not_leader(leader: Option<String>) -> Self {
         match leader {
-            Some(address) => Self {
-                leader: Some(address),
-                ..Self::new(
-                    Reason::NotLeader,
-                    "only the leader serves this request; send it there",
-                )
-            },
+            Some(address) => {
+                // Generic clients show only the message.
+                let message = format!("only the leader serves this request; send it to {address}");
+                Self {
+                    leader: Some(address),
+                    ..Self::new(Reason::NotLeader, message)
+                }
+            }
             None => Self::new(
                 Reason::NoLeader,
                 "the cluster has no leader now, and needs a quorum to elect one; try again",

@@ -57,6 +57,7 @@ mod propose;
 pub(crate) mod provider_keys;
 mod quotas;
 pub(crate) mod recent_readers;
+mod reflection;
 pub(crate) mod refusals;
 pub(crate) mod refused_calls;
 mod register;

@@ -18,7 +18,7 @@ use crate::api::context::{Api, NodeContext};
 use crate::api::middleware::Middleware;
 use crate::api::request_limits::IdentityRate;
 use crate::api::verb_service::VerbService;
-use crate::api::verbs;
+use crate::api::{reflection, verbs};
 use crate::limits::{
     BATCH_BYTES_MAX, HEADERS_BYTES_HARD_MAX, JOIN_CONNECTION_AGE_MAX, JOIN_CONNECTION_GRACE,
     JOIN_REQUEST_BYTES_MAX, JOINS_PER_SECOND, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT,
@@ -50,9 +50,9 @@ pub(crate) async fn serve_api(
         .add_service(
             BackupServiceServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
         )
-        .add_service(HealthServer::new(api).max_decoding_message_size(REQUEST_BYTES_MAX));
+        .add_service(HealthServer::new(api.clone()).max_decoding_message_size(REQUEST_BYTES_MAX));
 
-    let mut router = written_out.into_axum_router();
+    let mut router = reflection::add_to(written_out, api).into_axum_router();
     for endpoint in verbs::ENDPOINTS {
         let node = Arc::clone(&node);
         router = router.route_service(endpoint.path, VerbService { node, endpoint });

@@ -1,8 +1,8 @@
 //! Every verb of the API in one table: its request, its [`Mode`] and its handler.
 //!
 //! A verb is added by a row here and a handler. Services with streams are written out where their
-//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`), and so are Join and Login,
-//! whose callers have no identity. ADR 0049 says why the table is a macro.
+//! streams are (`crypto::batch`, `cluster::watch`, `backups`, `health`, `reflection`), and so are
+//! Join and Login, whose callers have no identity. ADR 0049 says why the table is a macro.
 
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use futures::FutureExt;
 use prost::Message;
 use tonic::Response;
 use tonic_health::pb::health_server;
+use tonic_reflection::pb::{v1 as reflection_v1, v1alpha as reflection_v1alpha};
 use ward_proto::{Rpc, admin::v1 as admin, v1};
 
 use crate::api::approval_draft::ApprovableRequest;
@@ -306,7 +307,20 @@ const WRITTEN_OUT: &[Service] = &[
             },
         ],
     },
+    Service {
+        name: reflection_v1::server_reflection_server::SERVICE_NAME,
+        verbs: REFLECTION,
+    },
+    Service {
+        name: reflection_v1alpha::server_reflection_server::SERVICE_NAME,
+        verbs: REFLECTION,
+    },
 ];
+
+const REFLECTION: &[Verb] = &[Verb {
+    served_by: ServedBy::Anywhere,
+    ..written_out("ServerReflectionInfo")
+}];
 
 struct Service {
     /// `package.Service`.
@@ -374,6 +388,12 @@ pub(crate) fn service_served_by(name: &str) -> Option<ServedBy> {
     ];
     let service = service_of(name).filter(|it| !for_joiners.contains(&it.name))?;
     service.verbs.iter().map(|verb| verb.served_by).min()
+}
+
+/// The names of the services of the API's listener.
+pub(crate) fn service_names() -> impl Iterator<Item = &'static str> {
+    let names = SERVICES.iter().chain(WRITTEN_OUT).map(|it| it.name);
+    names.filter(|name| service_served_by(name).is_some())
 }
 
 fn service_of(name: &str) -> Option<&'static Service> {

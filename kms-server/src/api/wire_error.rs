@@ -412,6 +412,7 @@ mod tests {
         let status = Status::from(ApiError::not_leader(Some("127.0.0.1:7101".into())));
         assert_eq!(text(&status, REASON_METADATA), Some("NOT_LEADER"));
         assert_eq!(text(&status, LEADER_METADATA), Some("127.0.0.1:7101"));
+        assert!(status.message().ends_with("127.0.0.1:7101"), "{status}");
     }
 
     #[test]

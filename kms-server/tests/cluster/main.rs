@@ -43,6 +43,7 @@ mod paths;
 mod quotas;
 mod reasons;
 mod recovery;
+mod reflection;
 mod refusals;
 mod register;
 mod reported_orders;
