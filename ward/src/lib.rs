@@ -99,6 +99,7 @@ mod plain_text_end;
 pub(crate) mod ports;
 mod progress;
 mod protected_key;
+mod receiver_tls;
 mod report;
 mod report_file;
 mod reverse_routes;

@@ -40,6 +40,7 @@ mod seals;
 mod secrets;
 mod segments;
 mod stores;
+mod test_message;
 #[cfg(test)]
 mod tests;
 
@@ -93,6 +94,7 @@ use self::seals::unseal::UnsealArguments;
 use self::secrets::SecretVerb;
 use self::segments::SegmentVerb;
 use self::stores::StoreVerb;
+use self::test_message::TestMessageVerb;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::context::gather;
@@ -128,6 +130,9 @@ pub(crate) enum Verb {
     ///
     /// It starts KMS nodes, gateways and the collector.
     Up(UpArguments),
+    /// Send or receive an invented HL7 message, to try a route.
+    #[command(subcommand)]
+    TestMessage(TestMessageVerb),
     /// Run one KMS node, or remove one from the cluster.
     Node(ServeOrManage<NodeVerb>),
     /// Run one gateway, or manage one that runs.
@@ -347,7 +352,8 @@ impl Cli {
             }
             #[cfg(feature = "demo")]
             Verb::Demo(_) => None,
-            Verb::Node(_)
+            Verb::TestMessage(_)
+            | Verb::Node(_)
             | Verb::Gateway(_)
             | Verb::Collector(_)
             | Verb::Discovery(_)
@@ -408,6 +414,7 @@ impl Verb {
         matches!(
             self,
             Self::Up(_)
+                | Self::TestMessage(TestMessageVerb::Receive(_))
                 | Self::Agent(_)
                 | Self::Segment(SegmentVerb::Follow(_))
                 | Self::Node(ServeOrManage::Serve(_))
@@ -439,6 +446,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         #[cfg(feature = "demo")]
         Verb::Demo(arguments) => demo::run(&global, &arguments),
         Verb::Up(arguments) => stack::run(&global.data_dir, arguments),
+        Verb::TestMessage(verb) => test_message::run(global.format(), &verb),
         Verb::Node(command) => run_node(&global, command, warnings),
         Verb::Gateway(ServeOrManage::Serve(arguments)) if arguments.serve.check => {
             checks::gateway::report(&arguments.serve.config).finish(global.format())

@@ -6,7 +6,7 @@ use crate::table_layout::wrapped;
 
 /// The groups of the first page, each with its commands.
 pub(super) const GROUPS: [(&str, &str); 7] = [
-    ("Get started", "demo up console doctor"),
+    ("Get started", "demo up test-message console doctor"),
     (
         "Connect and manage devices",
         "device route service segment class model discovery",

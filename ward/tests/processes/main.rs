@@ -107,6 +107,7 @@ mod store;
 mod sudo;
 mod talk;
 mod terminal;
+mod test_message;
 mod three_nodes;
 mod typing;
 mod udp;

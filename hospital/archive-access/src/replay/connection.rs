@@ -1,4 +1,5 @@
-//! The connection to the receiver of a replay, with a timeout on every step.
+//! The connection to the receiver of a replay, with a timeout on every step. `ward test-message`
+//! uses it too.
 
 use std::io;
 use std::time::Duration;
@@ -28,7 +29,7 @@ pub struct TlsClient {
     pub name: ServerName<'static>,
 }
 
-pub(super) struct Connection {
+pub struct Connection {
     stream: Box<dyn Stream>,
     timeout: Duration,
     /// What was received and not taken yet.
@@ -43,7 +44,7 @@ trait Stream: AsyncRead + AsyncWrite + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Unpin> Stream for T {}
 
 impl Receiver {
-    pub(super) async fn connect(&self) -> Result<Connection, ReplayError> {
+    pub async fn connect(&self) -> Result<Connection, ReplayError> {
         let address = &self.address;
         let failed = |error| ReplayError::Connect {
             address: address.clone(),
@@ -56,13 +57,7 @@ impl Receiver {
             Some(tls) => Box::new(Box::pin(tls.handshake(tcp, self.timeout)).await?),
             None => Box::new(tcp),
         };
-        Ok(Connection {
-            stream,
-            timeout: self.timeout,
-            received: Vec::new(),
-            is_closed: false,
-            is_reset: false,
-        })
+        Ok(Connection::new(stream, self.timeout))
     }
 }
 
@@ -86,7 +81,23 @@ impl TlsClient {
 }
 
 impl Connection {
-    pub(super) async fn send(&mut self, bytes: &[u8]) -> Result<(), ReplayError> {
+    /// The receiver's end of a connection. `timeout` is for writing.
+    #[must_use]
+    pub fn accepted(tcp: TcpStream, timeout: Duration) -> Self {
+        Self::new(Box::new(tcp), timeout)
+    }
+
+    fn new(stream: Box<dyn Stream>, timeout: Duration) -> Self {
+        Self {
+            stream,
+            timeout,
+            received: Vec::new(),
+            is_closed: false,
+            is_reset: false,
+        }
+    }
+
+    pub async fn send(&mut self, bytes: &[u8]) -> Result<(), ReplayError> {
         for chunk in bytes.chunks(CHUNK_BYTES) {
             let write = async {
                 self.stream.write_all(chunk).await?;
@@ -102,7 +113,7 @@ impl Connection {
 
     /// Receives the next unit of a protocol; `length` answers how long it is once that is known.
     /// Nothing is lost when the future is dropped.
-    pub(super) async fn receive(
+    pub async fn receive(
         &mut self,
         length: impl Fn(&[u8]) -> Option<usize>,
     ) -> Result<Vec<u8>, ReplayError> {
@@ -133,12 +144,12 @@ impl Connection {
     }
 
     /// Whether text has come that is no whole unit.
-    pub(super) fn has_unread_text(&self) -> bool {
+    pub fn has_unread_text(&self) -> bool {
         self.received.iter().any(u8::is_ascii_graphic)
     }
 
     /// Ends the sending direction; answers can still be received. Returns whether that worked.
-    pub(super) async fn close(&mut self) -> bool {
+    pub async fn close(&mut self) -> bool {
         matches!(
             timeout(self.timeout, self.stream.shutdown()).await,
             Ok(Ok(()))

@@ -14,7 +14,7 @@ mod outcome;
 mod plan;
 mod sender;
 
-pub use self::connection::{Receiver, TlsClient};
+pub use self::connection::{Connection, Receiver, TlsClient};
 pub use self::error::{ReplayError, SendError};
 pub use self::options::{Options, Part};
 pub use self::outcome::{Omission, Outcome};

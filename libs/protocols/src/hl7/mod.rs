@@ -24,6 +24,7 @@ pub(crate) mod filter;
 pub(crate) mod header;
 pub mod message;
 mod pending;
+pub mod received;
 mod utf16;
 
 use std::cell::RefCell;

@@ -14,6 +14,7 @@ use crate::commands::archives::merged::PartialArgument;
 use crate::commands::archives::reason::ReasonArgument;
 use crate::commands::archives::search::{PeopleArgument, SearchArgument};
 use crate::commands::archives::selection::protocol_parser;
+use crate::receiver_tls::ReceiverTls;
 use crate::route::DeviceName;
 use crate::time::TypedTime;
 
@@ -108,6 +109,16 @@ pub(crate) struct ReplayArguments {
     pub(super) partial: PartialArgument,
     #[command(flatten)]
     pub(super) completeness: CompletenessArgument,
+}
+
+impl ReplayArguments {
+    pub(super) fn tls(&self) -> ReceiverTls<'_> {
+        ReceiverTls {
+            server_name: self.server_name.as_deref().unwrap_or(self.to.host()),
+            ca: self.ca.as_deref(),
+            own: self.cert.as_deref().zip(self.key.as_deref()),
+        }
+    }
 }
 
 fn parse_receiver(text: &str) -> Result<HostPort, Error> {

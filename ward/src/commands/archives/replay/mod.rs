@@ -3,7 +3,6 @@
 pub(super) mod arguments;
 mod progress;
 mod summary;
-mod tls;
 
 use std::ops::Range;
 use std::time::Duration;
@@ -35,7 +34,7 @@ pub(super) async fn run(
     arguments: &ReplayArguments,
 ) -> Result<(), Failure> {
     let merged = Merged::open(global, &arguments.partial)?;
-    let tls = (!arguments.plaintext).then(|| tls::client(arguments));
+    let tls = (!arguments.plaintext).then(|| arguments.tls().client());
     let receiver = Receiver {
         address: arguments.to.clone(),
         tls: tls.transpose()?,
