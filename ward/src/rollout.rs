@@ -7,6 +7,7 @@ use common::error::Error;
 use kms_client::Client;
 use kms_client::model::RouteList;
 use route_changes::contained::{self, Stage};
+use route_changes::exposed;
 use route_changes::firewall::firewall_warnings;
 use route_changes::rollout::{Change, Rollout, RolloutError, Wait, has_profiles, listed, problem};
 use routes::values;
@@ -62,6 +63,8 @@ pub(crate) async fn roll_out(
         backup_wait::warn_if_failing(client).await;
     }
     let warnings = contained::warnings(client, &change.changes, Stage::Stored).await;
+    warnings.into_iter().for_each(print_note);
+    let warnings = exposed::warnings(change.before, &change.changes);
     warnings.into_iter().for_each(print_note);
     let wait = Wait {
         timeout: argument.timeout(),

@@ -55,6 +55,20 @@ fn refused(text: &str, expected: &str) {
 }
 
 #[test]
+fn a_server_on_loopback_is_named_if_other_hosts_reach_it() {
+    let found = |text: &str| load(text).unwrap().exposed_servers();
+    assert_eq!(found(CORE), []);
+
+    let on_network = CORE.replace("127.0.0.1:7601", "192.0.2.1:7601");
+    assert_eq!(found(&on_network)[0].0, "service hl7@127.0.0.1:6661");
+    assert_eq!(found(&on_network.replace("[::1]", "192.0.2.1")), []);
+
+    let edge = EDGE.replace("127.0.0.1:2575", "192.0.2.1:2575");
+    assert_eq!(found(&edge), []);
+    assert_eq!(found(&format!("{edge}plain = '127.0.0.1:6661'")).len(), 1);
+}
+
+#[test]
 fn a_floating_address_is_an_edges_and_can_move_between_hosts() {
     let with = |addresses: &str, rest: &str| format!("floating = [{addresses}]{rest}");
     let config = load(&with(r#""10.20.0.4", "fd00::4""#, EDGE)).unwrap();

@@ -2,12 +2,13 @@
 //! the first: an engineer can fix all mistakes in one pass.
 
 use common::ids::GatewayId;
+use routes::loopback::ExposedServer;
 
 use super::cores::Cores;
 use super::file::{ConfigFile, Role};
 use super::{
-    ClusterSettings, CollectorSettings, Config, ConfigError, RoleConfig, drain, edge, floating,
-    memory_max, one_line, parse, reverse, service, threads,
+    ClusterSettings, CollectorSettings, Config, ConfigError, RoleConfig, Service, drain, edge,
+    floating, memory_max, one_line, parse, reverse, service, threads,
 };
 use crate::limits::CONFIG_BYTES_MAX;
 
@@ -68,10 +69,41 @@ impl Config {
         found
     }
 
-    /// Logs them, at a start and a reload.
-    pub(crate) fn log_unmatchable_sources(&self) {
+    /// Lists the servers on loopback that other hosts reach, each with its entry. A core does not
+    /// know where its edges listen, so it judges by the listener of its tunnel.
+    #[must_use]
+    pub fn exposed_servers(&self) -> Vec<(String, ExposedServer)> {
+        match &self.role {
+            RoleConfig::Edge(edge) => {
+                let found = edge.routes.iter().filter_map(|route| {
+                    let exposed = ExposedServer::find(route.listen, route.plain.as_ref()?)?;
+                    let entry = format!("`plain` of route {} → {}", route.device, route.service);
+                    Some((entry, exposed))
+                });
+                found.collect()
+            }
+            RoleConfig::Core(core) => {
+                let hides_devices = |it: &&Service| !it.preserve_source && it.send_proxy.is_none();
+                let found = core
+                    .services
+                    .iter()
+                    .filter(hides_devices)
+                    .filter_map(|service| {
+                        let exposed = ExposedServer::find(core.tunnel_listen, &service.upstream)?;
+                        Some((format!("service {}", service.name), exposed))
+                    });
+                found.collect()
+            }
+        }
+    }
+
+    /// Logs both lists, at a start and a reload.
+    pub(crate) fn log_warnings(&self) {
         for (entry, problem) in self.unmatchable_sources() {
             tracing::warn!("{entry}: {problem}");
+        }
+        for (entry, exposed) in self.exposed_servers() {
+            tracing::warn!("{entry}: {exposed}");
         }
     }
 

@@ -24,7 +24,7 @@ impl BoundConfig {
         machine: OneMachine,
         mut handed: InheritedListeners,
     ) -> Result<Self, Error> {
-        file.meant.log_unmatchable_sources();
+        file.meant.log_warnings();
         host_names::restore(&file.meant.state_dir);
 
         let mut routes = ClusterRoutes::load(&file.meant.state_dir, machine);

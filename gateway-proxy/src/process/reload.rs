@@ -78,7 +78,7 @@ impl GatewayProcess {
         self.gateway.certify(&opened).await;
         self.switch_to(plan.config(), bound, opened).await?;
         self.gateway.apply_collector(&next.meant).await;
-        next.meant.log_unmatchable_sources();
+        next.meant.log_warnings();
         self.file.store(Arc::new(next));
         self.routes.commit(plan);
         self.routes.save_and_report(

@@ -12,6 +12,7 @@
 pub mod boxes;
 pub mod contained;
 pub mod edit;
+pub mod exposed;
 pub mod firewall;
 pub mod import;
 pub mod learned;

@@ -7,6 +7,7 @@
 //! * Values as people type them: `values.rs`
 //! * The fields by name, as in CSV: `fields.rs`
 //! * Routes that lead back to themselves: `graph.rs`
+//! * Routes from the network to a server on loopback: `loopback.rs`
 //! * Whether a route delivers, as gateways and nodes report it: `delivery.rs`
 //! * The reasons of a gateway's faults: `faults.rs`
 //! * Which services the policies let a device reach: `flow_policy.rs`
@@ -24,6 +25,8 @@ pub mod flow_policy;
 #[cfg(feature = "flow-policy")]
 pub mod flow_policy_end;
 mod graph;
+#[cfg(feature = "checks")]
+pub mod loopback;
 #[warn(missing_docs)]
 mod reverse;
 #[warn(missing_docs)]

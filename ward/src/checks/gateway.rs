@@ -11,6 +11,7 @@ use gateway_proxy::config::{
 };
 use gateway_proxy::socket::{self, SocketKind, udp};
 use net::identity::{IdentityDir, Role as SpiffeRole};
+use routes::loopback::ExposedServer;
 use rustix::thread::CapabilitySet;
 
 use super::hanging::hangs;
@@ -76,6 +77,9 @@ fn check(path: &Path, paths: &mut UsedPaths) -> Report {
         udp_ports(&mut report, &config, process(path, &written));
         for (entry, problem) in config.unmatchable_sources() {
             report.warn(&entry, problem, "correct the address, or remove it");
+        }
+        for (entry, exposed) in config.exposed_servers() {
+            report.warn(entry, exposed.finding(), ExposedServer::REMEDY);
         }
     }
     let problems = Config::errors(written);

@@ -7,6 +7,7 @@ use std::os::fd::OwnedFd;
 
 use gateway_proxy::config::AddressKind;
 use gateway_proxy::socket::{listen_local, udp};
+use routes::loopback::ExposedServer;
 
 use crate::error::{Failure, Reason};
 use crate::route::Route;
@@ -58,6 +59,14 @@ impl RouteListener {
     /// Whether it is every address of this machine.
     pub(crate) fn listens_everywhere(&self) -> bool {
         self.listen.ip().is_unspecified()
+    }
+
+    /// Its server, if that takes devices on the network for localhost.
+    pub(crate) fn exposed_server(&self) -> Option<ExposedServer> {
+        match self.direction {
+            RouteDirection::ToService => ExposedServer::find(self.listen, &self.route.upstream),
+            RouteDirection::ToDevice => None,
+        }
     }
 
     /// Its `from`, which UDP requires: this machine.
@@ -245,6 +254,15 @@ mod tests {
         for listen in ["0.0.0.0:514", "192.0.2.7:514"] {
             let failure = datagrams(listen).unwrap_err();
             assert!(failure.to_string().contains("--from"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn a_server_on_loopback_is_exposed_by_a_listener_on_the_network() {
+        for (listen, expected) in [("192.0.2.7:104", true), ("localhost:104", false)] {
+            let route = format!("m:dicom@{listen}=127.0.0.1:4242").parse().unwrap();
+            let listener = RouteListener::find(route, RouteDirection::ToService).unwrap();
+            assert_eq!(listener.exposed_server().is_some(), expected, "{listen}");
         }
     }
 

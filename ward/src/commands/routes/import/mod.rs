@@ -12,6 +12,7 @@ use common::error::Error;
 use common::text::counted;
 use kms_client::Client;
 use route_changes::contained::{self, Stage};
+use route_changes::exposed;
 use route_changes::import::{Plan, check, table};
 use route_changes::rollout::Change;
 
@@ -66,6 +67,8 @@ pub(super) async fn run(
     if errors.is_some() || arguments.dry_run {
         print(format, &ImportView::new(&sheet, &plan, &new_devices, None))?;
         let warnings = contained::warnings(client, &plan.changes(), Stage::Planned).await;
+        warnings.into_iter().for_each(print_note);
+        let warnings = exposed::warnings(before, &plan.changes());
         warnings.into_iter().for_each(print_note);
         if errors.is_none() {
             print_note("nothing was changed: repeat it without --dry-run");
