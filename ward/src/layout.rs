@@ -77,6 +77,11 @@ impl Layout {
         self.root.join("routes.toml")
     }
 
+    /// What the options for TLS gave last.
+    pub(crate) fn tls_file(&self) -> PathBuf {
+        self.root.join("tls.toml")
+    }
+
     pub(crate) fn seal_dir(&self) -> PathBuf {
         self.root.join("seal")
     }

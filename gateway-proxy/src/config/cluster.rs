@@ -274,9 +274,14 @@ fn profile<P: Clone + Default>(
         return Ok(P::default());
     };
     profiles.get(name).cloned().ok_or_else(|| {
+        let under_up = if name == "tls" {
+            "; `ward up` has it with --tls-cert for routes, and with --server-ca for services"
+        } else {
+            ""
+        };
         Refusal::new(format!(
             "gateway.toml has no `[{kind}_profile.{name}]`; write it there and reload, or name \
-             another profile"
+             another profile{under_up}"
         ))
     })
 }

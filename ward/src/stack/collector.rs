@@ -9,7 +9,7 @@ use collector::DestinationConfig;
 use common::app_host::application;
 use common::backoff::Backoff;
 use kms_client::Client;
-use kms_client::model::{CollectorEndpoint, RouteList};
+use kms_client::model::{CollectorEndpoint, RouteList, StoredReverseRoute};
 use net::identity::{IdentityDir, Role};
 use sys::task::AbortOnDrop;
 use tokio::time::{sleep, timeout};
@@ -116,9 +116,9 @@ async fn register(plan: &Plan, endpoint: &CollectorEndpoint, audit: bool) -> Res
 }
 
 /// The cluster's routes, which of the stack's processes only the collector may list.
-pub(super) async fn list_routes(plan: &Plan) -> Option<RouteList> {
+pub(super) async fn list_routes(plan: &Plan) -> Option<(RouteList, Vec<StoredReverseRoute>)> {
     let client = Client::open(plan.layout().identity(NAME)).ok()?;
-    client.list_routes(None).await.ok()
+    client.list_routes_with_reverse(None).await.ok()
 }
 
 /// Also while the cluster of an older release has yet to raise its format.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kms_client::model::RouteList;
+use kms_client::model::{RouteList, StoredReverseRoute};
 
 use super::plan::Plan;
 use super::route_listeners::RouteDirection;
@@ -12,8 +12,11 @@ use crate::output::print_note;
 use crate::ports::local;
 use crate::stack::ArchiveMode;
 
+/// The routes and the reverse routes of the cluster.
+type ClusterRoutes = (RouteList, Vec<StoredReverseRoute>);
+
 /// Prints that everything is up. `listed` are the cluster's routes, if it has said.
-pub(crate) fn running(stack: &Stack, listed: Option<RouteList>, took: Duration) {
+pub(crate) fn running(stack: &Stack, listed: Option<ClusterRoutes>, took: Duration) {
     let plan = stack.plan();
     let cluster = plan.cluster();
     let dir = plan.layout().root().display();
@@ -41,7 +44,10 @@ pub(crate) fn running(stack: &Stack, listed: Option<RouteList>, took: Duration) 
         ArchiveMode::On => print_note("Archive: on"),
         ArchiveMode::Off => print_note("Archive: off, payloads are not stored"),
     }
-    if plan.listeners().is_empty() && listed.as_ref().is_none_or(|it| it.routes.is_empty()) {
+    plan.tls().print();
+
+    let is_empty = |(list, reverse): &ClusterRoutes| list.routes.is_empty() && reverse.is_empty();
+    if plan.listeners().is_empty() && listed.as_ref().is_none_or(is_empty) {
         let known = match listed {
             Some(_) => "No routes.",
             None => "`ward route list` shows any routes.",
@@ -55,6 +61,7 @@ pub(crate) fn running(stack: &Stack, listed: Option<RouteList>, took: Duration) 
     }
     print_given_routes(plan);
     listed.iter().for_each(print_cluster_routes);
+    warn_of_exposed_servers(plan);
     print_note(format_args!(
         "Try, in another terminal:\n  export WARD_HOME={}",
         crate::output::shell_quoted(plan.layout().root())
@@ -121,18 +128,43 @@ fn print_given_routes(plan: &Plan) {
     }
 }
 
-fn print_cluster_routes(listed: &RouteList) {
-    for (route, _) in listed.routes.iter().take(ROUTES_SHOWN_MAX) {
-        let device = &route.device;
-        let listen = route.listen;
-        let protocol = &route.protocol;
-        print_note(format_args!(
-            "  device {device}: connect it to {listen} ({protocol}); service {}",
-            route.service
-        ));
+fn print_cluster_routes((list, reverse): &ClusterRoutes) {
+    let count = list.routes.len() + reverse.len();
+    if count > 0 {
+        print_note("In the cluster (`ward route remove` ends them):");
     }
-    if let more @ 1.. = listed.routes.len().saturating_sub(ROUTES_SHOWN_MAX) {
+
+    let forward = list.routes.iter().map(|(route, _)| {
+        format!(
+            "  device {}: connect it to {} ({}); service {}",
+            route.device, route.listen, route.protocol, route.service
+        )
+    });
+    let reverse = reverse.iter().map(|StoredReverseRoute { route, .. }| {
+        let listeners: Vec<_> = route.listeners.values().map(ToString::to_string).collect();
+        format!(
+            "  server: connect it to {} ({}) to reach device {} at {}, service {}",
+            listeners.join(" or "),
+            route.protocol,
+            route.device,
+            route.target,
+            route.service
+        )
+    });
+    let lines = forward.chain(reverse);
+    lines.take(ROUTES_SHOWN_MAX).for_each(print_note);
+
+    if let more @ 1.. = count.saturating_sub(ROUTES_SHOWN_MAX) {
         print_note(format_args!("  and {more} more: `ward route list`"));
+    }
+}
+
+fn warn_of_exposed_servers(plan: &Plan) {
+    for listener in plan.served_listeners() {
+        if let Some(exposed) = listener.exposed_server() {
+            let device = &listener.route.device;
+            print_note(format_args!("warning: route of {device}: {exposed}"));
+        }
     }
 }
 

@@ -25,6 +25,7 @@ mod start;
 mod startup;
 mod stop_timeout;
 mod supervise;
+mod tls;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -48,6 +49,7 @@ use crate::runtime;
 pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
     // Before anything is written: a wrong FILE or LISTEN changes nothing.
     let ready_file = arguments.ready_file.map(ReadyFile::at).transpose()?;
+    let given_tls = arguments.tls.checked()?;
     let listeners = arguments
         .route
         .into_iter()
@@ -82,6 +84,7 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
             listeners
         },
         routes_are_saved,
+        tls: arguments.tls.with_saved(given_tls, &layout)?,
         archive: arguments.archive,
         collector: arguments.collector,
         core_address: arguments.core_address,
@@ -140,6 +143,7 @@ async fn bring_up(
     if !plan.has_saved_routes() {
         saved_routes::store(plan.layout(), plan.listeners())?;
     }
+    plan.tls().store(plan.layout())?;
     let took = begun.elapsed();
 
     // The nodes continue, since an enrolment and its approval need them.

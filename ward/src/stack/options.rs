@@ -8,6 +8,7 @@ use protocols::protocol::Protocol;
 
 use crate::route::Route;
 use crate::stack::route_listeners::RouteListener;
+use crate::stack::tls::{TlsArguments, TlsProfiles};
 
 /// Whether there is an archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -32,6 +33,7 @@ pub(crate) struct UpOptions {
     pub(crate) listeners: Vec<RouteListener>,
     /// Whether they are those of an earlier start.
     pub(crate) routes_are_saved: bool,
+    pub(crate) tls: TlsProfiles,
     pub(crate) archive: ArchiveMode,
     pub(crate) collector: CollectorMode,
     /// Where the edge reaches the core, when not at its own port.
@@ -64,6 +66,8 @@ pub(crate) struct UpArguments {
     /// networks that are attached later would reach it too.
     #[arg(long)]
     pub(crate) any_address: bool,
+    #[command(flatten)]
+    pub(crate) tls: TlsArguments,
     /// Whether the core archives an encrypted copy of what it forwards.
     #[arg(long, value_name = "on|off", value_enum, default_value = "on")]
     pub(crate) archive: ArchiveMode,

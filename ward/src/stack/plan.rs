@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::collector_ports::{CollectorPorts, HeldPorts};
 use super::route_listeners::{self, RouteDirection, RouteListener};
 use super::settings;
+use super::tls::TlsProfiles;
 use crate::cluster_file::ClusterFile;
 use crate::error::{Failure, Reason};
 use crate::layout::{Layout, ProcessName};
@@ -76,6 +77,10 @@ impl Plan {
     pub(crate) fn operator(&self) -> PathBuf {
         let named = self.options.operator.clone();
         named.unwrap_or_else(|| self.layout.operator())
+    }
+
+    pub(crate) fn tls(&self) -> &TlsProfiles {
+        &self.options.tls
     }
 
     pub(crate) fn archive(&self) -> ArchiveMode {

@@ -117,6 +117,8 @@ impl Settings<'_> {
         };
         gateway::ConfigFile {
             // For the routes of the cluster.
+            tls: self.options.tls.sections(),
+            route_profiles: self.options.tls.route_profiles(),
             cores: vec![gateway::Core {
                 id: ProcessName::Core.to_string(),
                 address: core.to_string(),
@@ -160,6 +162,7 @@ impl Settings<'_> {
                 .listeners_of(RouteDirection::ToDevice)
                 .map(listener)
                 .collect(),
+            service_profiles: self.options.tls.service_profiles(),
             archive: Some(self.archive()?),
             ..self.gateway(
                 ProcessName::Core,
@@ -415,6 +418,7 @@ mod tests {
         let options = UpOptions {
             listeners,
             routes_are_saved: false,
+            tls: Default::default(),
             archive: ArchiveMode::On,
             collector: CollectorMode::On,
             core_address: None,

@@ -113,6 +113,7 @@ mod typing;
 mod udp;
 mod up_hardened;
 mod up_routes;
+mod up_tls;
 mod upgrade;
 mod wall_clock;
 mod wiping;

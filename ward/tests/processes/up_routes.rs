@@ -82,6 +82,9 @@ fn routes_are_added_while_it_runs_and_a_start_without_any_goes_on_with_all() {
             again.messages()
         );
     }
+    let messages = again.messages();
+    let (of_options, of_cluster) = messages.split_once("In the cluster").unwrap();
+    assert!(of_options.contains("pump-1") && of_cluster.contains("mon-1"));
     again.stop();
     let _again = restart(&["--forget-routes"]);
     connect(added);

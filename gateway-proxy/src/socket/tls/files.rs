@@ -211,7 +211,7 @@ pub fn facts(path: &Path) -> Result<CertificateDates, FilesError> {
 }
 
 /// Authorities whose certificates are trusted.
-pub(super) fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
+pub fn authorities(path: &Path) -> Result<RootCertStore, FilesError> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates(path)? {
         let added = roots.add(certificate);
