@@ -924,6 +924,13 @@ fn applied(response: &Self::Response) -> Option<Applied> {
 response.applied
 }
 }
+impl Rpc for crate::admin::v1::ListFileRoutesRequest {
+const PATH: &'static str = "/ward.admin.v1.RouteAdminService/ListFileRoutes";
+type Response = crate::admin::v1::ListFileRoutesResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::EndOutdatedFlowsRequest {
 const PATH: &'static str = "/ward.admin.v1.RouteAdminService/EndOutdatedFlows";
 type Response = crate::admin::v1::EndOutdatedFlowsResponse;

@@ -115,6 +115,7 @@
     "/ward.admin.v1.RouteAdminService/ChangeRoutes",
     "/ward.admin.v1.RouteAdminService/CheckRoutes",
     "/ward.admin.v1.RouteAdminService/ListRoutes",
+    "/ward.admin.v1.RouteAdminService/ListFileRoutes",
     "/ward.admin.v1.RouteAdminService/EndOutdatedFlows",
     "/ward.admin.v1.RouteAdminService/ChangeReverseRoute",
     "/ward.admin.v1.RouteAdminService/CheckService",

@@ -10397,6 +10397,54 @@ pub struct GatewayRoutes {
     #[prost(message, optional, tag = "5")]
     pub progress: ::core::option::Option<super::super::v1::RouteProgress>,
 }
+/// Requests a page of the routes in settings files.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListFileRoutesRequest {
+    /// Only the routes of this device; empty means all.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// From the previous page; empty for the first.
+    #[prost(string, tag = "2")]
+    pub page_token: ::prost::alloc::string::String,
+}
+/// The gateways that have announced themselves and are not revoked, ordered by id.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListFileRoutesResponse {
+    /// One for each gateway.
+    #[prost(message, repeated, tag = "1")]
+    pub files: ::prost::alloc::vec::Vec<GatewayFile>,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "2")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+    /// Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+/// The routes in the settings file of one gateway.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GatewayFile {
+    /// The gateway id.
+    #[prost(string, tag = "1")]
+    pub gateway_id: ::prost::alloc::string::String,
+    /// Whether it is a core gateway.
+    #[prost(bool, tag = "2")]
+    pub core: bool,
+    /// Whether it has reported its file. Gateways before 0.5.0 do not.
+    #[prost(bool, tag = "3")]
+    pub reported: bool,
+    /// Whether no node knows that it runs. Its file may then have changed since the report.
+    #[prost(bool, tag = "4")]
+    pub absent: bool,
+    /// As in `ward.v1.GatewaySettings`.
+    #[prost(bool, tag = "5")]
+    pub one_machine: bool,
+    /// Of an edge: its routes and reverse routes. Of a core: its reverse listeners.
+    #[prost(message, repeated, tag = "6")]
+    pub routes: ::prost::alloc::vec::Vec<super::super::v1::FileRoute>,
+}
 /// Ends outdated flows.
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
@@ -10659,6 +10707,34 @@ pub mod route_admin_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Lists the routes in the gateways' own settings files, as the gateways have last reported them.
+        /// Policies decide it as ReadRoutes.
+        pub async fn list_file_routes(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListFileRoutesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListFileRoutesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.RouteAdminService/ListFileRoutes",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.RouteAdminService", "ListFileRoutes"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
         /// Has the gateways reset the open flows that use a former version of these routes and services.
         pub async fn end_outdated_flows(
             &mut self,
@@ -10788,6 +10864,15 @@ pub mod route_admin_service_server {
             request: tonic::Request<super::ListRoutesRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListRoutesResponse>,
+            tonic::Status,
+        >;
+        /// Lists the routes in the gateways' own settings files, as the gateways have last reported them.
+        /// Policies decide it as ReadRoutes.
+        async fn list_file_routes(
+            &self,
+            request: tonic::Request<super::ListFileRoutesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListFileRoutesResponse>,
             tonic::Status,
         >;
         /// Has the gateways reset the open flows that use a former version of these routes and services.
@@ -11016,6 +11101,52 @@ pub mod route_admin_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListRoutesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.RouteAdminService/ListFileRoutes" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListFileRoutesSvc<T: RouteAdminService>(pub Arc<T>);
+                    impl<
+                        T: RouteAdminService,
+                    > tonic::server::UnaryService<super::ListFileRoutesRequest>
+                    for ListFileRoutesSvc<T> {
+                        type Response = super::ListFileRoutesResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListFileRoutesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as RouteAdminService>::list_file_routes(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListFileRoutesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

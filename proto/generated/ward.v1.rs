@@ -9267,8 +9267,14 @@ pub struct GatewaySettings {
     /// The devices for which the opposite holds.
     #[prost(string, repeated, tag = "5")]
     pub archive_exceptions: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Of a core: where it listens for the servers of reverse routes.
+    #[prost(message, repeated, tag = "6")]
+    pub reverse_listeners: ::prost::alloc::vec::Vec<FileRoute>,
+    /// Whether it runs with `--one-machine`, as under `ward up`, which writes the file.
+    #[prost(bool, tag = "7")]
+    pub one_machine: bool,
 }
-/// A route or reverse route in an edge's settings file.
+/// A route or reverse route in an edge's settings file, or a reverse listener in a core's.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct FileRoute {
@@ -9284,6 +9290,15 @@ pub struct FileRoute {
     /// The cores through which the edge serves it.
     #[prost(string, repeated, tag = "4")]
     pub cores: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Where the gateway listens, `IP:PORT`; empty for a reverse route at an edge.
+    #[prost(string, tag = "5")]
+    pub listen: ::prost::alloc::string::String,
+    /// The addresses and networks that may connect there; empty means all.
+    #[prost(string, repeated, tag = "6")]
+    pub from: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Of a reverse route at an edge: where the device listens, `HOST:PORT`.
+    #[prost(string, tag = "7")]
+    pub target: ::prost::alloc::string::String,
 }
 /// The report is recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -9,8 +9,8 @@ use ward_proto::v1;
 
 use super::{Client, Included};
 use crate::model::{
-    EntryError, EntryName, GatewaySettings, MissingPath, gateway_settings_to_wire,
-    missing_paths_from_wire,
+    EntryError, EntryName, GatewayFile, GatewaySettings, MissingPath, gateway_file_from_wire,
+    gateway_settings_to_wire, missing_paths_from_wire,
 };
 
 impl Client {
@@ -81,6 +81,34 @@ impl Client {
         let settings = Some(gateway_settings_to_wire(settings));
         let request = v1::ReportSettingsRequest { settings };
         self.call(request).await.map(drop)
+    }
+
+    /// Lists what the gateways have reported of the routes in their settings files: those of one
+    /// device, or all. An operator verb.
+    ///
+    /// # Errors
+    ///
+    /// `DENIED` without the permission to read routes. Leaders before 0.5.0 refuse it.
+    pub async fn list_file_routes(
+        &self,
+        device_id: Option<&str>,
+    ) -> Result<Vec<GatewayFile>, Error> {
+        let mut files = Vec::new();
+        let mut page_token = String::new();
+
+        loop {
+            let request = admin::ListFileRoutesRequest {
+                device_id: device_id.unwrap_or_default().to_owned(),
+                page_token,
+            };
+            let page = self.call(request).await?;
+            files.extend(page.files.into_iter().map(gateway_file_from_wire));
+
+            if page.next_page_token.is_empty() {
+                return Ok(files);
+            }
+            page_token = page.next_page_token;
+        }
     }
 }
 

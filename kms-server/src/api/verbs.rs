@@ -177,6 +177,7 @@ services! {
         CheckRoutesRequest: Read = routes::change::check;
         CheckServiceRequest: Read = routes::service_check::check;
         ListRoutesRequest: Read = routes::list::list;
+        ListFileRoutesRequest: Read = routes::files::list;
     }
 
     admin::document_admin_service_server, Leader, REQUEST_BYTES_MAX {
@@ -437,7 +438,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 151);
+        assert_eq!(paths.len(), 152);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -74,6 +74,7 @@ fn edge_settings(devices: &[&str]) -> GatewaySettings {
             service: "ecg".into(),
             protocol: "tcp".into(),
             cores: vec!["core-1".into()],
+            ..FileRoute::default()
         });
     }
     settings

@@ -207,7 +207,7 @@ impl ClusterRoutes {
         let (listeners, usable_tls) = host.finish();
         RoutePlan {
             merged,
-            settings: settings::of(file),
+            settings: settings::of(file, self.machine.one_machine),
             bounds,
             usable_tls,
             listeners,

@@ -1,5 +1,5 @@
 //! Tells the KMS what the settings file says about routes, so that the nodes know the paths of life
-//! support (ADR 0109).
+//! support (ADR 0109), and operators can list these routes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +19,10 @@ use crate::limits::KMS_RETRY_INTERVAL;
 use crate::process::kms_fault;
 
 /// `file` has nothing of the cluster. The same file always gives the same report.
-pub(super) fn of(file: &Config) -> GatewaySettings {
+pub(super) fn of(file: &Config, is_one_machine: bool) -> GatewaySettings {
     let mut settings = GatewaySettings::default();
+    settings.is_one_machine = is_one_machine;
+
     match &file.role {
         RoleConfig::Edge(edge) => {
             settings.routes = file_routes(edge);
@@ -28,6 +30,7 @@ pub(super) fn of(file: &Config) -> GatewaySettings {
         }
         RoleConfig::Core(core) => {
             settings.served = served(core);
+            settings.reverse_listeners = reverse_listeners(core);
             add_archive(&mut settings, core);
         }
     }
@@ -74,14 +77,31 @@ fn file_routes(edge: &EdgeConfig) -> Vec<FileRoute> {
         service: route.service.to_string(),
         protocol: route.protocol.as_str().to_owned(),
         cores: route.cores.iter().map(|core| core.id.to_string()).collect(),
+        listen: Some(route.listen.to_string()),
+        from: route.from.iter().map(ToString::to_string).collect(),
+        target: None,
     });
     let reverse = edge.reverse.iter().map(|route| FileRoute {
         device_id: route.device.to_string(),
         service: route.service.to_string(),
         protocol: route.protocol.as_str().to_owned(),
         cores: vec![route.core.id.to_string()],
+        target: Some(route.target.to_string()),
+        ..FileRoute::default()
     });
     forward.chain(reverse).collect()
+}
+
+fn reverse_listeners(core: &CoreConfig) -> Vec<FileRoute> {
+    let listeners = core.reverse.iter().map(|listener| FileRoute {
+        device_id: listener.device.to_string(),
+        service: listener.service.to_string(),
+        protocol: listener.protocol.as_str().to_owned(),
+        listen: Some(listener.listen.to_string()),
+        from: listener.from.iter().map(ToString::to_string).collect(),
+        ..FileRoute::default()
+    });
+    listeners.collect()
 }
 
 fn served(core: &CoreConfig) -> Vec<EntryName> {

@@ -62,7 +62,7 @@ pub(crate) async fn on_leader(
 
 /// Errors and the status repeat the names of routes, so these must be well formed.
 fn encode(settings: &GatewaySettings) -> Result<Vec<u8>, ApiError> {
-    let mut routes = settings.routes.iter();
+    let mut routes = settings.routes.iter().chain(&settings.reverse_listeners);
     if !routes.all(|route| is_id(&route.device_id) && is_service(&route.service)) {
         return Err(ApiError::invalid(
             "name each route by its device's id and its service",

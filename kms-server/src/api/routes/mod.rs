@@ -5,6 +5,7 @@ mod check;
 pub(crate) mod cluster_status;
 mod contained;
 mod fields;
+pub(crate) mod files;
 pub(crate) mod follow;
 pub(crate) mod list;
 mod listener;

@@ -65,7 +65,7 @@ pub(super) fn request(method: &str, variant: &str) -> Option<Vec<u8>> {
         .encode_to_vec(),
         "EndOutdatedFlows" | "CheckRoutes" | "ListRoutes" | "ListIdentities" | "GetRouteTable"
         | "ReportRoutes" | "ReportDelivery" | "ReportSettings" | "PreviewCutOff"
-        | "GetPortRules" => Vec::new(),
+        | "GetPortRules" | "ListFileRoutes" => Vec::new(),
         _ => return None,
     })
 }
