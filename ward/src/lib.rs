@@ -40,6 +40,7 @@
 //! * Which identity a command uses: `client.rs`
 //! * An operator's key under a passphrase or in a token: `protected_key/`
 //! * `ward ca`: `commands/authorities/`; `ward service`: `commands/routes/services.rs`
+//! * The routes of `ward up --route` and of settings files, in lists: `file_routes.rs`
 //! * `ward provider`: `commands/login/provider.rs`
 //! * `ward device reconcile`: `commands/devices/report.rs`
 //! * `ward cluster revoke-gateway` and `confirm-gateway-off`: `gateway_revocation.rs`
@@ -72,6 +73,7 @@ mod disk_lines;
 mod duration;
 mod error;
 mod field_options;
+mod file_routes;
 mod first_node;
 mod gateway_revocation;
 mod gateway_socket;

@@ -92,6 +92,7 @@ mod replay;
 mod reverse_routes;
 mod rewrap;
 mod rotation;
+mod route_origins;
 mod routes;
 mod rule_audit;
 mod seals;

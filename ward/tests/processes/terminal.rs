@@ -8,7 +8,7 @@ use crate::harness::{Stack, WARD, refused, skip};
 use crate::typing::assert_prints;
 
 /// What a terminal of 60 columns shows; `None` without script(1).
-fn screen(stack: &Stack, variables: &str, line: &str) -> Option<String> {
+pub(crate) fn screen(stack: &Stack, variables: &str, line: &str) -> Option<String> {
     let line = format!("stty cols 60 rows 24; TERM=xterm {variables} '{WARD}' {line}");
     let mut script = Command::new("script");
     script

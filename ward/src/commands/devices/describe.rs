@@ -15,7 +15,9 @@ use sys::terminal::visible_value;
 use super::contain::{self, ContainmentView};
 use super::observed::ObservedView;
 use super::plaintext;
+use super::routes::{self as device_routes, DeviceRoute};
 use crate::error::{Failure, Reason};
+use crate::file_routes::AllRoutesOption;
 use crate::known_device::with_nearest;
 use crate::local_order_text;
 use crate::notices::print_notices;
@@ -92,7 +94,12 @@ fn is_named(row: &Row, name: &str) -> bool {
     !name.is_empty() && names.any(|it| it.eq_ignore_ascii_case(name))
 }
 
-pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Result<(), Failure> {
+pub(super) async fn run(
+    client: &Client,
+    format: Format,
+    name: &AnyName,
+    all: AllRoutesOption,
+) -> Result<(), Failure> {
     let (detail, plain) = futures::join!(Box::pin(name.load(client)), client.list_policies());
     let detail = detail?;
     let plain = plaintext::orders(plain);
@@ -124,7 +131,20 @@ pub(super) async fn run(client: &Client, format: Format, name: &AnyName) -> Resu
         view.warnings
             .extend(register.cases().held.iter().map(sentence));
     }
-    print(format, &Description { view, detail })
+
+    let mut routes = None;
+    if all.applies() {
+        let in_files = all.load(client, Some(&detail.row.id)).await?;
+        routes = Some(device_routes::all(&detail.row, in_files));
+    }
+    print(
+        format,
+        &Description {
+            view,
+            routes,
+            detail,
+        },
+    )
 }
 
 /// Prints why a device does not get through, and what to do.
@@ -188,9 +208,12 @@ impl Output for DiagnosisView<'_> {
 }
 
 #[derive(Serialize)]
-#[serde(transparent)]
 struct Description {
+    #[serde(flatten)]
     view: ContainmentView,
+    /// Of every origin; only at a terminal and with --all-routes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    routes: Option<Vec<DeviceRoute>>,
     #[serde(skip)]
     detail: Detail,
 }
@@ -199,42 +222,15 @@ impl Output for Description {
     fn text(&self) -> String {
         let detail = &self.detail;
         let mut text = declared(&self.view);
-        if !detail.row.reverse_routes.is_empty() {
-            text += &format!("\n{}", reverse_routes(&detail.row));
-        }
+        text += &match &self.routes {
+            Some(routes) => device_routes::tables(routes),
+            None => device_routes::released_table(&detail.row),
+        };
         if !detail.is_observed {
             return text;
         }
         format!("{text}\n{}", observed(detail))
     }
-}
-
-/// Which servers may connect to the device.
-fn reverse_routes(row: &Row) -> String {
-    let rows = row.reverse_routes.iter().map(|reverse| {
-        let route = &reverse.route;
-        let state = match (reverse.errors.first(), &reverse.pending[..]) {
-            (Some((gateway, _)), _) => format!("failed at {gateway}"),
-            (None, []) => match row
-                .undelivered_routes()
-                .find(|it| it.service == route.service)
-            {
-                Some(verdict) => format!("in force, but {}", verdict.state.as_str()),
-                None => "in force".to_owned(),
-            },
-            (None, pending) => format!("pending at {}", pending.join(", ")),
-        };
-        let listen = route.listeners_text();
-        let target = route.target.to_string();
-        [
-            route.service.clone(),
-            route.from.join(" "),
-            listen,
-            target,
-            state,
-        ]
-    });
-    table(["REVERSE ROUTE", "FROM", "LISTEN", "TARGET", "STATE"], rows)
 }
 
 fn observed(detail: &Detail) -> String {

@@ -14,6 +14,7 @@ mod observed;
 pub(crate) mod plaintext;
 mod relocate;
 mod report;
+mod routes;
 mod update;
 pub(crate) mod verbs;
 mod vex;

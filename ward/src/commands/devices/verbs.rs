@@ -26,6 +26,7 @@ use crate::arguments::GlobalOptions;
 use crate::backup_wait;
 use crate::client::client;
 use crate::error::Failure;
+use crate::file_routes::AllRoutesOption;
 use crate::known_device::known;
 use crate::notices::print_warnings;
 use crate::offline_allowance::{DeviceAllowance, how_long};
@@ -57,7 +58,12 @@ pub(crate) enum DeviceVerb {
     ///
     /// It lists the latest 32 orders and releases; the audit log has older ones.
     #[command(alias = "describe")]
-    Show(AnyName),
+    Show {
+        #[command(flatten)]
+        device: AnyName,
+        #[command(flatten)]
+        all: AllRoutesOption,
+    },
     /// Say why a device does not get through, and what to do.
     ///
     /// The exit status is 0 whatever the cause; programs read `cause`, `reason` and `status` of the
@@ -143,7 +149,7 @@ pub(crate) async fn run(global: &GlobalOptions, verb: DeviceVerb) -> Result<(), 
     let format = global.format();
     match verb {
         DeviceVerb::List(arguments) => list::run(client, format, &arguments).await,
-        DeviceVerb::Show(device) => describe::run(client, format, &device).await,
+        DeviceVerb::Show { device, all } => describe::run(client, format, &device, all).await,
         DeviceVerb::Diagnose(device) => describe::diagnose(client, format, &device).await,
         DeviceVerb::Absence(arguments) => absence::run(client, format, &arguments).await,
         DeviceVerb::Import(arguments) => import::run(client, format, &arguments).await,

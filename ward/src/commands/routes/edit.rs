@@ -14,6 +14,7 @@ use route_changes::reverse::find as find_reverse;
 use routes::fields::Field;
 use routes::{AllowMode, EntryName, Route, values};
 
+use super::other_origin::{self, Named};
 use super::outcome::Editor;
 use super::reverse::{self, Listener};
 use super::{boxes, enforce};
@@ -46,8 +47,8 @@ pub(crate) struct AddArguments {
     /// refused. With --reverse, the addresses of the servers that may connect to the device.
     #[arg(long, value_name = "IP|any", required = true, value_parser = sources)]
     from: Vec<String>,
-    /// Let servers connect to the device, as for DICOM C-MOVE. Needs --protocol and --target, and
-    /// `[reverse_bounds]` in the gateway.toml of its edge and its cores.
+    /// Let servers connect to the device, as for DICOM C-MOVE. Needs --protocol and --target and,
+    /// except under `ward up`, `[reverse_bounds]` in the gateway.toml of its edge and its cores.
     #[arg(
         long,
         requires_all = ["target", "protocol"],
@@ -72,7 +73,8 @@ struct RouteOptions {
     /// hl7, dicom, mqtt, astm, http, tls, tcp or udp [default: that of the service].
     #[arg(long, value_name = "PROTOCOL", value_parser = values::protocol)]
     protocol: Option<String>,
-    /// A `[route_profile.NAME]` of the edge's gateway.toml: TLS, plain text, proxies.
+    /// A `[route_profile.NAME]` of the edge's gateway.toml: TLS, plain text, proxies. `ward up
+    /// --tls-cert` makes the profile `tls`.
     #[arg(long, value_name = "NAME", value_parser = values::profile)]
     profile: Option<String>,
     /// What the device may send, such as 'hl7=ORU^R01,ADT^*'; may be repeated. The rules are hl7,
@@ -112,6 +114,16 @@ pub(crate) struct RouteName {
     /// Its reverse route, if it has routes in both directions.
     #[arg(long)]
     pub(super) reverse: bool,
+}
+
+impl RouteName {
+    pub(super) fn named(&self) -> Named<'_> {
+        Named {
+            device: &self.device,
+            service: self.service.as_deref(),
+            is_reverse: self.reverse,
+        }
+    }
 }
 
 /// Which route, and what changes.
@@ -218,6 +230,7 @@ pub(super) async fn edit(editor: &Editor<'_>, arguments: EditArguments) -> Resul
     let device = &arguments.route.device;
     let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;
+    refuse_other_origin(editor, &listed, &arguments.route, arguments.wait).await?;
     let is_reverse = arguments.route.reverse || arguments.target.is_some();
     if let Some(before) = find_reverse(&listed, device, service.as_deref(), is_reverse)? {
         return Box::pin(edit_reverse(editor, (&listed.0, before), arguments)).await;
@@ -287,6 +300,7 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
     let device = &arguments.route.device;
     let service = &arguments.route.service;
     let listed = editor.client.list_routes_with_reverse(Some(device)).await?;
+    refuse_other_origin(editor, &listed, &arguments.route, arguments.wait).await?;
     let before = find_reverse(&listed, device, service.as_deref(), arguments.route.reverse)?;
     if let Some(stored) = before {
         let service = &stored.route.service;
@@ -322,6 +336,19 @@ pub(super) async fn remove(editor: &Editor<'_>, arguments: RemoveArguments) -> R
 
     let removal = Edit::removal(Entry::Route(route.clone()));
     editor.apply(&list, removal, arguments.wait).await
+}
+
+async fn refuse_other_origin(
+    editor: &Editor<'_>,
+    listed: &(RouteList, Vec<StoredReverseRoute>),
+    name: &RouteName,
+    wait: WaitArgument,
+) -> Result<(), Failure> {
+    // The command may be repeated to end the connections of a route that it has removed.
+    if wait.end_connections {
+        return Ok(());
+    }
+    Box::pin(other_origin::refuse(editor.client, listed, name.named())).await
 }
 
 /// The routes of this name that are removed and still have connections.

@@ -18,13 +18,13 @@ use sys::terminal::visible_value;
 
 use super::delivery::Verdicts;
 use super::edit::RouteName;
+use super::other_origin;
 use super::status::{Shown, State, explain_pending, pending_at};
 use crate::error::{Failure, Reason};
 use crate::listing::{self, count_line, is_in_location};
 use crate::output::{Format, Output, print, print_note};
 use crate::rollout::warn_of_unconfirmed_rules;
 use crate::route_delivery::DeliveryView;
-use crate::screen;
 use crate::table_file::WriteArguments;
 use crate::text::Table;
 
@@ -33,32 +33,32 @@ use crate::text::Table;
 pub(crate) struct ListArguments {
     /// Only those of this device.
     #[arg(long, value_name = "ID", value_parser = values::device)]
-    device: Option<String>,
+    pub(super) device: Option<String>,
     /// Only those to this service.
     #[arg(long, value_name = "SERVICE", value_parser = values::name)]
-    service: Option<String>,
+    pub(super) service: Option<String>,
     /// Only those at this edge gateway.
     #[arg(long, visible_alias = "gateway", value_name = "EDGE", value_parser = values::name)]
-    edge: Option<String>,
+    pub(super) edge: Option<String>,
     /// Only those with this protocol.
     #[arg(long, value_name = "PROTOCOL", value_parser = values::protocol)]
-    protocol: Option<String>,
+    pub(super) protocol: Option<String>,
     /// Only those of devices whose location has this part, such as ICU-2.
     #[arg(long, value_name = "TEXT")]
-    location: Option<String>,
+    pub(super) location: Option<String>,
     /// Only those in this state.
     #[arg(long, value_name = "STATE", value_enum)]
-    state: Option<State>,
+    pub(super) state: Option<State>,
     /// Sort by this column.
     #[arg(long, value_name = "COLUMN", value_enum)]
-    sort: Option<Order>,
+    pub(super) sort: Option<Order>,
     /// Reverse the order.
     #[arg(long)]
-    reverse: bool,
+    pub(super) reverse: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Order {
+pub(super) enum Order {
     Device,
     Service,
     Protocol,
@@ -69,25 +69,78 @@ enum Order {
     Changed,
 }
 
+impl Order {
+    pub(super) fn key(self, route: &Shown<'_, Route>) -> String {
+        match self {
+            Self::Device => route.entry.device.clone(),
+            Self::Service => route.entry.service.clone(),
+            Self::Protocol => route.entry.protocol.clone(),
+            Self::Edge => route.entry.edge.clone(),
+            Self::Listen => route.entry.listen.to_string(),
+            Self::From => route.entry.from.join(" "),
+            Self::State => (State::of(route.status) as u8).to_string(),
+            Self::Changed => route.status.changed_ms.to_string(),
+        }
+    }
+}
+
+/// What the cluster stores of the routes that a list requests.
+pub(super) struct Stored {
+    pub(super) list: RouteList,
+    /// All of the device, or of all devices.
+    pub(super) all_reverse: Vec<StoredReverseRoute>,
+    /// Those that the filters select.
+    reverse: ReverseRoutes,
+    pub(super) verdicts: Verdicts,
+}
+
+impl Stored {
+    /// Also prints what qualifies their states.
+    pub(super) async fn load(client: &Client, arguments: &ListArguments) -> Result<Self, Failure> {
+        let device = arguments.device.as_deref();
+        let (list, all_reverse) = client.list_routes_with_reverse(device).await?;
+        let reverse = select_reverse(client, &all_reverse, arguments).await?;
+        explain_pending(client, &pending_at(&list.routes) | &pending_at(&reverse)).await;
+        warn_of_unconfirmed_rules(client, &list).await;
+
+        Ok(Self {
+            list,
+            all_reverse,
+            reverse,
+            verdicts: Verdicts::load(client, device).await,
+        })
+    }
+
+    pub(super) async fn selected(
+        &self,
+        client: &Client,
+        arguments: &ListArguments,
+    ) -> Result<Both<'_>, Failure> {
+        let routes = select(client, &self.list, arguments).await?;
+        Ok(Both::new(routes, &self.reverse, &self.verdicts, None))
+    }
+
+    pub(super) fn note_faults(&self, arguments: &ListArguments) {
+        let service = arguments.service.as_deref();
+        self.verdicts
+            .note_faults(&self.list, &self.all_reverse, service);
+    }
+}
+
+/// Prints the cluster's routes as a pipe gets them. `all_origins` has the list for a terminal.
 pub(super) async fn list(
     client: &Client,
     format: Format,
     arguments: &ListArguments,
 ) -> Result<(), Failure> {
-    let device = arguments.device.as_deref();
-    let (list, stored) = client.list_routes_with_reverse(device).await?;
-    let routes = select(client, &list, arguments).await?;
-    let reverse = select_reverse(client, &stored, arguments).await?;
-    explain_pending(client, &pending_at(&list.routes) | &pending_at(&reverse)).await;
-    warn_of_unconfirmed_rules(client, &list).await;
-
-    let verdicts = Verdicts::load(client, device).await;
+    let stored = Box::pin(Stored::load(client, arguments)).await?;
     let table = RouteTable {
-        routes: Both::new(routes, &reverse, &verdicts, None),
-        all: [list.routes.len(), stored.len()],
+        routes: stored.selected(client, arguments).await?,
+        all: [stored.list.routes.len(), stored.all_reverse.len()],
     };
+
     print(format, &table)?;
-    verdicts.note_faults(&list, &stored, arguments.service.as_deref());
+    stored.note_faults(arguments);
     Ok(())
 }
 
@@ -163,6 +216,7 @@ async fn learned_rows(client: &Client, routes: &[&Route]) -> Result<Vec<Vec<Stri
 /// Prints the routes of one device.
 pub(super) async fn show(client: &Client, format: Format, name: &RouteName) -> Result<(), Failure> {
     let listed = client.list_routes_with_reverse(Some(&name.device)).await?;
+    Box::pin(other_origin::refuse(client, &listed, name.named())).await?;
     let list = &listed.0;
     let stored = listed.1.iter();
     let named = stored.filter(|it| is(&name.service, &it.route.service));
@@ -210,18 +264,9 @@ async fn select<'a>(
             && located.as_ref().is_none_or(|it| it.contains(&route.device))
     });
     let mut routes: Vec<_> = matching.map(Shown::new).collect();
-    let key = arguments.sort.map(|order| {
-        move |route: &Shown<'_, Route>| match order {
-            Order::Device => route.entry.device.clone(),
-            Order::Service => route.entry.service.clone(),
-            Order::Protocol => route.entry.protocol.clone(),
-            Order::Edge => route.entry.edge.clone(),
-            Order::Listen => route.entry.listen.to_string(),
-            Order::From => route.entry.from.join(" "),
-            Order::State => (State::of(route.status) as u8).to_string(),
-            Order::Changed => route.status.changed_ms.to_string(),
-        }
-    });
+    let key = arguments
+        .sort
+        .map(|order| move |route: &Shown<'_, Route>| order.key(route));
     listing::sort(&mut routes, key, arguments.reverse);
     Ok(routes)
 }
@@ -246,7 +291,7 @@ async fn select_reverse(
     Ok(matching.collect())
 }
 
-fn is(filter: &Option<String>, value: &str) -> bool {
+pub(super) fn is(filter: &Option<String>, value: &str) -> bool {
     filter.as_ref().is_none_or(|it| it == value)
 }
 
@@ -254,7 +299,7 @@ fn with_status(stored: &StoredReverseRoute) -> (ReverseRoute, EntryStatus) {
     (stored.route.clone(), stored.status.clone())
 }
 
-async fn devices_in(client: &Client, part: &str) -> Result<BTreeSet<String>, Failure> {
+pub(super) async fn devices_in(client: &Client, part: &str) -> Result<BTreeSet<String>, Failure> {
     let devices = client.list_devices().await?.into_iter();
     let located = devices.filter(|device| {
         let inventory = device.inventory.as_ref();
@@ -265,10 +310,10 @@ async fn devices_in(client: &Client, part: &str) -> Result<BTreeSet<String>, Fai
 
 /// A route with its status and, in audit mode, with that mode.
 #[derive(Serialize)]
-struct RouteView<'a> {
+pub(super) struct RouteView<'a> {
     #[serde(flatten)]
-    shown: Shown<'a, Route>,
-    delivery: DeliveryView,
+    pub(super) shown: Shown<'a, Route>,
+    pub(super) delivery: DeliveryView,
     #[serde(skip_serializing_if = "Option::is_none")]
     allow_mode: Option<&'static str>,
     /// Only in `show`.
@@ -287,14 +332,34 @@ impl<'a> RouteView<'a> {
             audit: snapshot.map(|snapshot| RuleAudit::of(route, snapshot)),
         }
     }
+
+    /// For the columns of [`HEADING`].
+    pub(super) fn cells(&self) -> Vec<String> {
+        let route = self.shown.entry;
+        let mode = if route.is_audited() {
+            ", in audit mode"
+        } else {
+            ""
+        };
+
+        vec![
+            route.device.clone(),
+            route.protocol.clone(),
+            route.edge.clone(),
+            route.listen.to_string(),
+            route.from.join(" "),
+            route.service.clone(),
+            self.shown.state() + mode,
+        ]
+    }
 }
 
 type ReverseRoutes = Vec<(ReverseRoute, EntryStatus)>;
 
 /// The routes of both directions: one JSON array, with the reverse routes last.
-struct Both<'a> {
-    routes: Vec<RouteView<'a>>,
-    reverse: Vec<ReverseView<'a>>,
+pub(super) struct Both<'a> {
+    pub(super) routes: Vec<RouteView<'a>>,
+    pub(super) reverse: Vec<ReverseView<'a>>,
 }
 
 impl<'a> Both<'a> {
@@ -319,11 +384,28 @@ impl<'a> Both<'a> {
 }
 
 #[derive(Serialize)]
-struct ReverseView<'a> {
+pub(super) struct ReverseView<'a> {
     direction: &'static str,
     #[serde(flatten)]
     shown: Shown<'a, ReverseRoute>,
-    delivery: DeliveryView,
+    pub(super) delivery: DeliveryView,
+}
+
+impl ReverseView<'_> {
+    /// For the columns of [`REVERSE_HEADING`].
+    pub(super) fn cells(&self) -> Vec<String> {
+        let route = self.shown.entry;
+        vec![
+            route.device.clone(),
+            route.protocol.clone(),
+            route.edge.clone(),
+            route.target.to_string(),
+            route.listeners_text(),
+            route.from.join(" "),
+            route.service.clone(),
+            self.shown.state(),
+        ]
+    }
 }
 
 impl Serialize for Both<'_> {
@@ -353,75 +435,31 @@ impl Output for RouteTable<'_> {
     fn text(&self) -> String {
         let Both { routes, reverse } = &self.routes;
         let [all, all_reverse] = self.all;
-        let mut table =
-            table_with_state(&["DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE"]);
+
+        let mut table = Table::new(&HEADING);
         for view in routes {
-            let shown = &view.shown;
-            let route = shown.entry;
-            let mode = if route.is_audited() {
-                ", in audit mode"
-            } else {
-                ""
-            };
-            let cells = [
-                route.device.clone(),
-                route.protocol.clone(),
-                route.edge.clone(),
-                route.listen.to_string(),
-                route.from.join(" "),
-                route.service.clone(),
-            ];
-            table.row(
-                cells
-                    .into_iter()
-                    .chain(state_cells(shown.state() + mode, &view.delivery)),
-            );
+            table.row(with_bad_news(view.cells(), &view.delivery));
         }
         let text = table.text() + &count_line(routes.len(), all, "route");
         if reverse.is_empty() {
             return text;
         }
+
+        let mut table = Table::new(&REVERSE_HEADING);
+        for view in reverse {
+            table.row(with_bad_news(view.cells(), &view.delivery));
+        }
         let count = count_line(reverse.len(), all_reverse, "reverse route");
-        format!("{text}\n{}{count}", reverse_table(reverse))
+        format!("{text}\n{}{count}", table.text())
     }
 }
 
-/// A pipe keeps the released columns.
-fn table_with_state(heading: &[&str]) -> Table {
-    let last: &[&str] = screen::choose(&["STATE", "DELIVERY"][..], &["STATE"]);
-    Table::new(&[heading, last].concat())
-}
-
-fn state_cells(state: String, delivery: &DeliveryView) -> Vec<String> {
-    if screen::get().is_some() {
-        vec![state, delivery.cell()]
-    } else {
-        vec![state + &delivery.suffix()]
+/// A pipe keeps the released columns, so the state also says if the route does not deliver.
+fn with_bad_news(mut cells: Vec<String>, delivery: &DeliveryView) -> Vec<String> {
+    if let Some(state) = cells.last_mut() {
+        *state += &delivery.suffix();
     }
-}
-
-fn reverse_table(routes: &[ReverseView<'_>]) -> String {
-    let mut table = table_with_state(&[
-        "DEVICE", "PROTOCOL", "EDGE", "TARGET", "LISTEN", "FROM", "SERVICE",
-    ]);
-    for view in routes {
-        let route = view.shown.entry;
-        let cells = [
-            route.device.clone(),
-            route.protocol.clone(),
-            route.edge.clone(),
-            route.target.to_string(),
-            route.listeners_text(),
-            route.from.join(" "),
-            route.service.clone(),
-        ];
-        table.row(
-            cells
-                .into_iter()
-                .chain(state_cells(view.shown.state(), &view.delivery)),
-        );
-    }
-    table.text()
+    cells
 }
 
 /// The routes of a device, as shown: one JSON array.
@@ -451,3 +489,10 @@ impl Output for Descriptions<'_> {
         texts.chain(reverse).collect::<Vec<_>>().join("\n")
     }
 }
+
+pub(super) const HEADING: [&str; 7] = [
+    "DEVICE", "PROTOCOL", "EDGE", "LISTEN", "FROM", "SERVICE", "STATE",
+];
+pub(super) const REVERSE_HEADING: [&str; 8] = [
+    "DEVICE", "PROTOCOL", "EDGE", "TARGET", "LISTEN", "FROM", "SERVICE", "STATE",
+];

@@ -1,11 +1,13 @@
 //! `ward route …` and `ward service …`: the routes and services that the cluster stores.
 
+mod all_origins;
 mod boxes;
 pub(super) mod delivery;
 mod edit;
 mod enforce;
 mod import;
 mod list;
+mod other_origin;
 mod outcome;
 mod reverse;
 mod service_check;
@@ -18,6 +20,7 @@ use self::outcome::Editor;
 use crate::arguments::GlobalOptions;
 use crate::client::client;
 use crate::error::Failure;
+use crate::file_routes::AllRoutesOption;
 use crate::table_file::WriteArguments;
 
 /// What to do with routes.
@@ -42,7 +45,15 @@ pub(crate) enum RouteVerb {
     /// column leaves that option as it is.
     Import(import::ImportArguments),
     /// List routes, and whether the gateways have applied them.
-    List(list::ListArguments),
+    ///
+    /// A terminal also gets the routes of `ward up --route` and of gateway.toml. They have no state
+    /// that --state selects.
+    List {
+        #[command(flatten)]
+        filter: list::ListArguments,
+        #[command(flatten)]
+        all: AllRoutesOption,
+    },
     /// Show the routes of one device.
     Show(edit::RouteName),
     /// Change a route; only the fields that are given change.
@@ -72,7 +83,10 @@ pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), F
     match verb {
         RouteVerb::Add(arguments) => edit::add(editor, arguments).await,
         RouteVerb::Import(arguments) => import::run(client, format, &arguments).await,
-        RouteVerb::List(arguments) => list::list(client, format, &arguments).await,
+        RouteVerb::List { filter, all } if all.applies() => {
+            all_origins::list(client, format, &filter, all).await
+        }
+        RouteVerb::List { filter, .. } => list::list(client, format, &filter).await,
         RouteVerb::Show(name) => list::show(client, format, &name).await,
         RouteVerb::Edit(arguments) => edit::edit(editor, arguments).await,
         RouteVerb::Remove(arguments) => edit::remove(editor, arguments).await,
