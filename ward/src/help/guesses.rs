@@ -1,7 +1,7 @@
 //! What people guess, and what it is called in Ward. Names are separated by blanks.
 
 /// The command below which a name is guessed, the names, and the answer.
-pub(super) const COMMANDS: [(&str, &str, &str); 36] = [
+pub(super) const COMMANDS: &[(&str, &str, &str)] = &[
     (
         "",
         "user users operator operators people role roles app apps whoami",
@@ -18,8 +18,109 @@ pub(super) const COMMANDS: [(&str, &str, &str); 36] = [
         "replay resend export",
         "`ward archive --help` shows how to export or replay messages",
     ),
-    ("", "log logs history readers", LOGS),
-    ("", "status health", "use `ward cluster status`"),
+    ("", "history readers", LOGS),
+    ("", "log logs", PROCESS_LOGS),
+    ("", "status health ps top info stats nodes gateways", STATUS),
+    (
+        "",
+        "event events watch",
+        "`ward collector events` lists what gateways have observed, `ward audit tail` who did \
+         what",
+    ),
+    (
+        "",
+        "alarm alarms alert alerts",
+        "`ward collector events --kind alarm` lists the alarms, `ward device show ID` those of \
+         one device",
+    ),
+    (
+        "",
+        "vulnerability vulnerabilities vuln vulns cve cves risk risks",
+        "`ward finding list` shows what is wrong with your devices, `ward advisory show ID` \
+         which of them a CVE concerns",
+    ),
+    (
+        "",
+        "scan nmap discover",
+        "Ward scans nothing itself: `ward discovery import FILE` reads the results of nmap, and \
+         `ward discovery list` shows the hosts",
+    ),
+    ("", "inventory asset assets", "use `ward device list`"),
+    (
+        "",
+        "version",
+        "use `ward --version`; `ward cluster status` shows those of nodes and gateways",
+    ),
+    ("", "stop down kill shutdown restart", STOP),
+    ("", "send receive listen test ping echo", TEST),
+    (
+        "",
+        "check validate diagnose debug",
+        "`ward doctor` checks this host, `ward cluster status --check` the cluster, and `ward \
+         device diagnose ID` a device",
+    ),
+    (
+        "",
+        "install setup bootstrap deploy",
+        "`ward up` runs everything on this machine; for several hosts, begin with \
+         `ward init --help`",
+    ),
+    (
+        "",
+        "upgrade update",
+        "install the new program and restart one process at a time; `ward gateway upgrade` does \
+         that without ending connections, and `ward cluster status` shows the versions",
+    ),
+    (
+        "",
+        "uninstall",
+        "`ward up` has all its data in the folder of --data-dir; packages are removed with the \
+         package manager",
+    ),
+    (
+        "",
+        "restore recover snapshot",
+        "`ward backup save` makes a backup; `ward backup restore --help` shows how to use one",
+    ),
+    (
+        "",
+        "config settings context",
+        "each process has a settings file, which `ward doctor --config FILE` checks; --data-dir \
+         or WARD_HOME selects the cluster and the identity",
+    ),
+    (
+        "",
+        "ui dashboard web gui",
+        "`ward console` opens it in a browser",
+    ),
+    ("", "auth signin", "use `ward login`"),
+    (
+        "",
+        "kv read write",
+        "secrets are in `ward secret --help`; `ward agent` serves them to clients of Vault",
+    ),
+    (
+        "",
+        "transit crypto",
+        "see `ward key --help` and `ward encrypt --help`; `ward agent` serves keys to clients \
+         of Vault",
+    ),
+    (
+        "",
+        "apply",
+        "`ward route import FILE` applies a file of routes, `ward policy add FILE` a policy",
+    ),
+    ("", "renew", RENEW),
+    (
+        "",
+        "dev",
+        "`ward up` runs everything on this machine, and `ward demo` shows it",
+    ),
+    (
+        "",
+        "firewall vlan network networks",
+        "see `ward segment --help`",
+    ),
     ("", "add connect import", CONNECT),
     (
         "",
@@ -61,7 +162,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 36] = [
     ("case", "answer complete", "use `ward case done CASE STEP`"),
     ("identity", "add create new invite enroll", INVITE),
     ("identity", "remove delete rm del disable", REVOKE),
-    ("identity", "show describe roles", IDENTITIES),
+    ("identity", "show describe roles whoami", IDENTITIES),
     (
         "identity",
         "update grant set-role role",
@@ -79,7 +180,7 @@ pub(super) const COMMANDS: [(&str, &str, &str); 36] = [
     ),
     (
         "policy",
-        "edit update",
+        "edit update write apply",
         "`ward policy add FILE` also replaces the policy of that id",
     ),
     (
@@ -106,15 +207,102 @@ pub(super) const COMMANDS: [(&str, &str, &str); 36] = [
     ),
     ("audit", "list show search log who reads", LOGS),
     (
+        "archive",
+        "remove delete rm del prune purge",
+        "messages are deleted only when their retention ends; `ward archive register` shows the \
+         periods",
+    ),
+    (
         "gateway",
         "list ls",
         "`ward cluster status` lists the gateways",
     ),
+    (
+        "gateway",
+        "add create new join",
+        "`ward token add ID --role edge` invites a gateway, and prints the command for its host",
+    ),
+    (
+        "gateway",
+        "remove delete rm del",
+        "`ward cluster revoke-gateway --help` shows how to end the access of a gateway",
+    ),
+    ("gateway", "log logs", PROCESS_LOGS),
+    ("gateway", "start stop restart", STOP),
+    ("node", "list ls status show", STATUS),
+    (
+        "node",
+        "add create new join",
+        "`ward token add --role node` invites a node, and prints the command for its host",
+    ),
+    ("node", "log logs", PROCESS_LOGS),
+    ("node", "start stop restart", STOP),
+    ("cluster", "list ls nodes members health", STATUS),
+    (
+        "key",
+        "remove delete rm del",
+        "`ward key disable NAME` stops its use and can be undone; `ward key destroy --help` \
+         shows how to end it for ever",
+    ),
+    ("key", "renew", "`ward key rotate NAME` makes a new version"),
+    (
+        "token",
+        "list ls revoke remove delete rm",
+        "a token works once and then expires; `ward identity list` shows who has joined, and \
+         `ward identity revoke --help` how to end that",
+    ),
+    (
+        "ca",
+        "init create new",
+        "`ward init` and `ward up` create the authority",
+    ),
+    (
+        "ca",
+        "certificate cert sign issue",
+        "it certifies only members of the cluster: `ward token add` invites one",
+    ),
+    (
+        "ca",
+        "renew rotate",
+        "`ward ca prepare` begins to replace the authority; members renew their certificates \
+         themselves",
+    ),
+    ("ca", "root roots", "use `ward ca export`"),
+    ("ca", "health", "use `ward ca status`"),
+    (
+        "device",
+        "ping test check",
+        "`ward device diagnose ID` says whether it gets through",
+    ),
+    ("route", "ping test check", TEST),
+    ("service", "ping test", "use `ward service check NAME`"),
+    (
+        "finding",
+        "close resolve dismiss ignore delete",
+        "a finding ends when its cause does; `ward finding accept` accepts its risk",
+    ),
+    (
+        "test-message",
+        "listen serve server",
+        "use `ward test-message receive ADDRESS`",
+    ),
+    (
+        "audit",
+        "enable disable",
+        "every node always writes its audit log; `ward audit tail` shows it",
+    ),
 ];
 
-/// The same for options, without their `--`; `*` is every command.
-pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
-    ("*", "json format", "write --output json"),
+/// The same for options, without their dashes; `*` is every command.
+pub(super) const OPTIONS: &[(&str, &str, &str)] = &[
+    ("*", "json format o", "write --output json"),
+    ("audit tail", "f", "write --follow"),
+    (
+        "up",
+        "d detach daemon background",
+        "it runs until Ctrl-C: use a second terminal, or a service of systemd",
+    ),
+    ("archive replay", "plain no-tls notls insecure", REPLAY),
     (
         "archive list",
         "last",
@@ -142,12 +330,13 @@ pub(super) const OPTIONS: [(&str, &str, &str); 9] = [
 ];
 
 /// Names of commands that mean the same: the first that exists is suggested.
-pub(super) const SIMILAR_COMMANDS: [&str; 5] = [
+pub(super) const SIMILAR_COMMANDS: [&str; 6] = [
     "list ls all search find",
     "show describe status get info view inspect cat print read",
     "add create put new connect",
     "edit update change modify set",
     "import load upload",
+    "remove delete rm del",
 ];
 
 pub(super) const SIMILAR_OPTIONS: [&str; 18] = [
@@ -183,6 +372,20 @@ pub(super) const NO_REASON: &str =
 pub(super) const NO_OUT: &str =
     "this command writes no file; end the line with `> FILE` to keep what it prints";
 
+pub(super) const REPLAY: &str = "a replay needs --device ID, --from TIME (such as today) and \
+    --receiver HOST:PORT. It speaks TLS: add --plaintext for a receiver without TLS, or --ca FILE \
+    for one with its own authority. It asks before it sends, except with --yes";
+
+const STATUS: &str = "use `ward cluster status`";
+const STOP: &str = "Ctrl-C stops `ward up`, and the same command starts it again; installed \
+    services are stopped and started with systemctl";
+const TEST: &str = "`ward test-message send ADDRESS` tries a route, `ward test-message receive \
+    ADDRESS` stands in for its server, and `ward service check NAME` tries a real one";
+const PROCESS_LOGS: &str = "`ward up` writes logs into the folder log of its data directory, and \
+    services into the journal; `ward audit tail` shows who did what, `ward collector events` what \
+    devices did";
+const RENEW: &str = "members renew their certificates themselves, and `ward identity list` shows \
+    them; `ward login` starts a new session";
 const IDENTITIES: &str = "`ward identity list` shows people, applications and gateways, with \
     their roles and certificates";
 const INVITE: &str =

@@ -6,12 +6,12 @@ use std::ffi::OsString;
 use clap::Command;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use common::text::nearest;
+use common::text::{nearest, series};
 use routes::values::FROM_REQUIRED;
 
 use super::examples::{path_below, section};
 use super::guesses::{
-    COMMANDS, DANGEROUS, NO_OUT, NO_REASON, OPTIONS, SIMILAR_COMMANDS, SIMILAR_OPTIONS,
+    COMMANDS, DANGEROUS, NO_OUT, NO_REASON, OPTIONS, REPLAY, SIMILAR_COMMANDS, SIMILAR_OPTIONS,
 };
 
 /// Adds tips to an error of the command line `args`; `root` is the tool's definition.
@@ -42,12 +42,15 @@ pub(crate) fn with_hint(
     } else if error.kind() == ErrorKind::UnknownArgument {
         typed.option_tip(&argument)
     } else if of_value.contains(&error.kind()) {
-        typed.value_tip(&argument)
+        typed.value_tip(
+            &argument,
+            error.kind() == ErrorKind::MissingRequiredArgument,
+        )
     } else {
         return error;
     };
     let had_option = error.get(ContextKind::SuggestedArg).is_some();
-    suggest_visible_names(&mut error, typed.command, &argument);
+    suggest_visible_names(&mut error, typed.command, &name, &argument);
     for kind in SUGGESTIONS {
         let suggested = error.get(kind).map(ToString::to_string).unwrap_or_default();
         if tip.is_some() || suggested.split([' ', ',', '\'']).any(is_dangerous) {
@@ -70,10 +73,11 @@ pub(crate) fn with_hint(
 }
 
 /// clap also suggests hidden spellings. An alias becomes its visible name; the others are dropped,
-/// as is an option that only shares some letters with the `argument` that was typed.
-fn suggest_visible_names(error: &mut clap::Error, command: &Command, argument: &str) {
+/// as is a name that only shares some letters with the `verb` or the `argument` that was typed.
+fn suggest_visible_names(error: &mut clap::Error, command: &Command, verb: &str, argument: &str) {
     if let Some(ContextValue::Strings(names)) = error.remove(ContextKind::SuggestedSubcommand) {
-        let meant = names.iter().filter_map(|it| command.find_subcommand(it));
+        let close = names.iter().filter(|name| is_close(verb, name));
+        let meant = close.filter_map(|it| command.find_subcommand(it));
         let meant = meant.filter(|it| !it.is_hide_set());
         let mut names: Vec<_> = meant.map(|it| it.get_name().to_owned()).collect();
         names.sort();
@@ -91,11 +95,8 @@ fn suggest_visible_names(error: &mut clap::Error, command: &Command, argument: &
         let has_alias = |it: &&clap::Arg| it.get_all_aliases().unwrap_or_default().contains(&name);
         let meant = find_option(command, name).or_else(|| command.get_arguments().find(has_alias));
         let typed = argument.trim_start_matches('-');
-        let is_close = name.starts_with(typed)
-            || typed.starts_with(&format!("{name}-"))
-            || nearest(typed, [name]).is_some();
         if let Some(name) = meant
-            .filter(|it| is_close && !it.is_hide_set())
+            .filter(|it| is_close(typed, name) && !it.is_hide_set())
             .and_then(clap::Arg::get_long)
         {
             error.insert(
@@ -104,6 +105,16 @@ fn suggest_visible_names(error: &mut clap::Error, command: &Command, argument: &
             );
         }
     }
+}
+
+/// Whether what was typed is the beginning of a name, continues it, is mistyped, or is its plural.
+fn is_close(typed: &str, name: &str) -> bool {
+    name.starts_with(typed)
+        || typed.starts_with(&format!("{name}-"))
+        || nearest(typed, [name]).is_some()
+        || typed
+            .strip_suffix("ies")
+            .is_some_and(|stem| name.strip_suffix('y') == Some(stem))
 }
 
 /// Refuses Ward's own `--version` in a line that was meant to do something: it would do nothing and
@@ -191,19 +202,53 @@ impl<'a> Typed<'a> {
     }
 
     fn command_tip(&self, name: &str) -> Option<String> {
-        self.listed_tip(&COMMANDS, name).or_else(|| {
-            let exists = |it: &&str| self.command.find_subcommand(it).is_some();
-            let meant = similar(&SIMILAR_COMMANDS, name).find(exists)?;
-            Some(format!("use `ward {}`", path_below(&self.path, meant)))
-        })
+        self.listed_tip(COMMANDS, name)
+            .or_else(|| self.synonym_tip(name))
+            .or_else(|| self.noun_tip(name))
+    }
+
+    fn synonym_tip(&self, name: &str) -> Option<String> {
+        let exists = |it: &&str| self.command.find_subcommand(it).is_some();
+        let meant = similar(&SIMILAR_COMMANDS, name).find(exists)?;
+        let path = path_below(&self.path, meant);
+
+        if is_dangerous(meant) {
+            return Some(format!("see `ward {path} --help`"));
+        }
+        Some(format!("use `ward {path}`"))
+    }
+
+    /// For a verb without its noun, as in `kubectl get` or `docker rm`.
+    fn noun_tip(&self, name: &str) -> Option<String> {
+        let verb = similar(&SIMILAR_COMMANDS, name).next().unwrap_or(name);
+        let has_verb = |noun: &&Command| {
+            let mut verbs = noun.get_subcommands().filter(|it| !it.is_hide_set());
+            verb != "help" && noun.get_name() != "help" && verbs.any(|it| it.get_name() == verb)
+        };
+
+        let mut nouns: Vec<_> = self.command.get_subcommands().filter(has_verb).collect();
+        nouns.sort_by_key(|noun| {
+            let position = COMMON_NOUNS.iter().position(|it| *it == noun.get_name());
+            position.unwrap_or(usize::MAX)
+        });
+        let examples = nouns.iter().take(EXAMPLES_SHOWN).map(|noun| {
+            let path = path_below(&self.path, noun.get_name());
+            let help = if is_dangerous(verb) { " --help" } else { "" };
+            format!("`ward {path} {verb}{help}`")
+        });
+
+        let examples: Vec<_> = examples.collect();
+        let text = series(&examples, "or");
+        (!examples.is_empty()).then(|| format!("the noun comes first, as in {text}"))
     }
 
     fn option_tip(&self, argument: &str) -> Option<String> {
         if self.path.ends_with(" export") && !argument.starts_with('-') {
             return Some("to name where it is written, use --out".to_owned());
         }
-        let name = argument.strip_prefix("--")?.split('=').next()?;
-        self.listed_tip(&OPTIONS, name).or_else(|| {
+        let name = argument.strip_prefix('-')?.trim_start_matches('-');
+        let name = name.split('=').next()?;
+        self.listed_tip(OPTIONS, name).or_else(|| {
             let exists =
                 |it: &&str| find_option(self.command, it).is_some_and(|it| !it.is_hide_set());
             match similar(&SIMILAR_OPTIONS, name).find(exists) {
@@ -220,7 +265,11 @@ impl<'a> Typed<'a> {
     }
 
     /// For an argument that is missing, or whose value is not one of those that it takes.
-    fn value_tip(&self, argument: &str) -> Option<String> {
+    fn value_tip(&self, argument: &str, is_missing: bool) -> Option<String> {
+        // The next try would otherwise fail for its TLS.
+        if self.path == "archive replay" && is_missing {
+            return Some(REPLAY.to_owned());
+        }
         (self.path == "route add" && argument.contains("--from"))
             .then(|| format!("after --from, {FROM_REQUIRED}"))
     }
@@ -261,6 +310,10 @@ fn similar<'a>(groups: &'a [&str], name: &'a str) -> impl Iterator<Item = &'a st
 pub(super) fn is_dangerous(name: &str) -> bool {
     DANGEROUS.split(' ').any(|it| it == name)
 }
+
+/// A tip names these before other nouns.
+const COMMON_NOUNS: [&str; 3] = ["device", "route", "key"];
+const EXAMPLES_SHOWN: usize = 3;
 
 /// Where clap has its own suggestions.
 const SUGGESTIONS: [ContextKind; 4] = [

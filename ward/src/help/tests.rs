@@ -158,6 +158,39 @@ fn a_wrong_guess_is_answered_with_the_right_command() {
 }
 
 #[test]
+fn the_commands_of_other_tools_lead_to_those_of_ward() {
+    for (guess, expected) in [
+        ("alarms", "--kind alarm"),
+        ("cve", "`ward advisory show"),
+        ("scan", "`ward discovery import"),
+        ("version", "`ward --version`"),
+        ("stop", "Ctrl-C"),
+        ("events", "`ward collector events`"),
+        ("send", "`ward test-message send"),
+        ("restore", "`ward backup restore --help`"),
+        ("upgrade", "`ward gateway upgrade`"),
+        ("key delete k", "`ward key disable"),
+        ("get devices", "`ward device show`"),
+        ("ls", "`ward route list`"),
+        ("rm x", "`ward route remove --help`"),
+        ("rotate", "`ward key rotate`"),
+        ("secret rm s", "`ward secret remove --help`"),
+        ("policies", "'policy'"),
+        ("device list -o json", "--output json"),
+        ("archive replay --device d", "--plaintext"),
+        ("archive replay --plain", "--from TIME"),
+    ] {
+        let tips = tips(&format!("ward {guess}"));
+        assert!(tips.contains(expected), "{guess}: {tips}");
+    }
+
+    // Mutation: clap suggests any command that shares some letters.
+    for guess in ["ward contract", "ward ca certify"] {
+        assert!(!tips(guess).contains("similar"), "{}", tips(guess));
+    }
+}
+
+#[test]
 fn an_option_that_only_shares_letters_is_not_suggested() {
     for (line, unrelated) in [
         ("ward device retire mon-1 --reason sold", "--version"),
@@ -217,7 +250,7 @@ fn nothing_dangerous_is_suggested_for_its_similar_name() {
 fn the_commands_that_tips_name_exist() {
     let all = commands(&Cli::definition(), "");
     let exists = |path: &str| all.iter().any(|(known, _)| known == path);
-    for (path, _, tip) in COMMANDS.iter().chain(&OPTIONS) {
+    for (path, _, tip) in COMMANDS.iter().chain(OPTIONS) {
         assert!(*path == "*" || exists(path), "{path}");
         for named in tip.split('`').skip(1).step_by(2) {
             let names = named.split(' ').skip(1).take(2);
