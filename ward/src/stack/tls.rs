@@ -12,6 +12,7 @@ use gateway_proxy::config::file::{
     CertificateFiles, LegacyTls, RouteProfile, ServerTls, ServiceProfile, TlsProfileSection,
 };
 use gateway_proxy::socket::tls::files::{self, FilesError};
+use gateway_proxy::socket::tls::pinned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Failure, Reason};
@@ -33,10 +34,14 @@ pub(crate) struct TlsArguments {
     #[arg(long, value_name = "FILE", requires = "tls_cert", value_parser = absolute())]
     tls_client_ca: Option<PathBuf>,
     /// The authority of servers that speak TLS, as PEM. Services with `--profile tls` use it. A
-    /// later start remembers the path.
+    /// later start remembers the path. For a self-signed server, use --server-cert.
     #[arg(long, value_name = "FILE", value_parser = absolute())]
     server_ca: Option<PathBuf>,
-    /// Forget what --tls-cert and --server-ca gave at an earlier start. Routes and services with
+    /// Instead of --server-ca: the server's own certificate, such as a self-signed one, as PEM.
+    /// Only its key is compared.
+    #[arg(long, value_name = "FILE", conflicts_with = "server_ca", value_parser = absolute())]
+    server_cert: Option<PathBuf>,
+    /// Forget what the options for TLS gave at an earlier start. Routes and services with
     /// `--profile tls` then fail.
     #[arg(long)]
     forget_tls: bool,
@@ -46,8 +51,15 @@ pub(crate) struct TlsArguments {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TlsProfiles {
-    server_ca: Option<PathBuf>,
+    servers: Option<ServerTrust>,
     devices: Option<DeviceTls>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum ServerTrust {
+    Ca(PathBuf),
+    Pinned(PathBuf),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -61,8 +73,9 @@ impl TlsArguments {
     /// What was given now; fails if a gateway could not use it.
     pub(super) fn checked(&self) -> Result<TlsProfiles, Failure> {
         let pair = self.tls_cert.clone().zip(self.tls_key.clone());
+        let authority = self.server_ca.clone().map(ServerTrust::Ca);
         let given = TlsProfiles {
-            server_ca: self.server_ca.clone(),
+            servers: authority.or(self.server_cert.clone().map(ServerTrust::Pinned)),
             devices: pair.map(|(chain, key)| DeviceTls {
                 client_ca: self.tls_client_ca.clone(),
                 certificate: CertificateFiles { chain, key },
@@ -91,12 +104,12 @@ impl TlsArguments {
         if had_client_ca && self.tls_cert.is_some() && self.tls_client_ca.is_none() {
             let sentence = "an earlier start required certificates of devices: give \
                             --tls-client-ca again, or add --forget-tls, which also forgets an \
-                            earlier --server-ca";
+                            earlier --server-ca or --server-cert";
             return Err(Failure::new(Reason::INVALID_ARGUMENT, sentence));
         }
 
         let profiles = TlsProfiles {
-            server_ca: given.server_ca.or(saved.server_ca),
+            servers: given.servers.or(saved.servers),
             devices: given.devices.or(saved.devices),
         };
         // A saved file that is lost must not stop the devices without TLS.
@@ -129,10 +142,16 @@ impl TlsProfiles {
     }
 
     pub(super) fn service_profiles(&self) -> BTreeMap<String, ServiceProfile> {
-        named(self.server_ca.clone().map(|ca| ServiceProfile {
+        let (ca, pinned) = match self.servers.clone() {
+            None => return BTreeMap::new(),
+            Some(ServerTrust::Ca(path)) => (Some(path), None),
+            Some(ServerTrust::Pinned(path)) => (None, Some(path)),
+        };
+
+        named(Some(ServiceProfile {
             tls: Some(ServerTls {
-                ca: Some(ca),
-                pinned: None,
+                ca,
+                pinned,
                 server_name: None,
                 certificate: None,
                 minimum: None,
@@ -166,10 +185,10 @@ impl TlsProfiles {
             }
         }
 
-        if let Some(ca) = &self.server_ca {
+        if let Some(ServerTrust::Ca(path) | ServerTrust::Pinned(path)) = &self.servers {
             print_note(format_args!(
                 "TLS to servers: `ward service add … --profile {NAME}` trusts {}",
-                ca.display()
+                path.display()
             ));
         }
     }
@@ -222,8 +241,15 @@ impl TlsProfiles {
                 files::authorities(ca).map_err(|error| unusable("--tls-client-ca", error))?;
             }
         }
-        if let Some(ca) = &self.server_ca {
-            files::authorities(ca).map_err(|error| unusable("--server-ca", error))?;
+
+        match &self.servers {
+            None => {}
+            Some(ServerTrust::Ca(path)) => {
+                files::authorities(path).map_err(|error| unusable("--server-ca", error))?;
+            }
+            Some(ServerTrust::Pinned(path)) => {
+                pinned::check(path).map_err(|error| unusable("--server-cert", error))?;
+            }
         }
         Ok(())
     }
@@ -251,5 +277,4 @@ fn unusable(option: &str, error: FilesError) -> Failure {
 /// Of both profiles.
 const NAME: &str = "tls";
 
-const HEAD: &str =
-    "# Written by `ward up`; a start without --tls-cert or --server-ca uses these.\n";
+const HEAD: &str = "# Written by `ward up`; a start without its options for TLS uses these.\n";

@@ -121,4 +121,10 @@ fn tls_ends_at_the_edge_and_begins_at_the_core_also_after_a_start_without_the_op
     let messages = again.messages();
     assert!(messages.contains("TLS for devices") && messages.contains("TLS to servers"));
     assert_prints(send(as_device), &["answer: AA"]);
+    again.stop();
+
+    // As an authority, the server's own certificate would not verify it.
+    let mut pinning = restart("--server-cert @edge.pem");
+    pinning.start();
+    assert_prints(send(as_device), &["answer: AA"]);
 }
