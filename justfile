@@ -32,14 +32,20 @@ quick:
 test-all:
     .ci/test
 
-# Advisories, other builds and campaigns: all, or one part (docs/reference/testing.md).
+# Advisories, other builds and campaigns: all, or one part (docs/development/testing.md).
 release-check *args:
     .ci/release-check {{ args }}
 
-# Write what is generated: the code of the gRPC contracts, and the reference of settings.
+# Write what is generated: the code of the gRPC contracts, and the manual's reference.
 generate:
     cargo run -p codegen
-    cargo run -p settings-reference
+    cargo run -p reference
+    cargo run -p ward -- man --format markdown --out docs/reference/commands
+
+# The manual as a site with search, in target/manual.
+manual:
+    rm -rf target/manual
+    deploy/package/site target/manual
 
 # Licences, bans, sources and advisories of all dependencies (needs cargo-deny and the network).
 deny:
@@ -81,7 +87,7 @@ bench-archive:
 fuzz-one target seconds="60":
     cargo +nightly fuzz run --fuzz-dir tools/fuzz {{ target }} -- -max_total_time={{ seconds }}
 
-# The figures and the plot of docs/reference/performance.md, with the program of the packages (about
+# The figures and the plot of docs/operate/sizing.md, with the program of the packages (about
 # two hours).
 bench:
     deploy/package/compile
@@ -131,7 +137,7 @@ scenario name *args:
     cargo build --release -p ward
     target/release/scenario {{ name }} {{ args }}
 
-# A folder with signed packages, their repositories and the playbook (docs/start/release.md).
+# A folder with signed packages, their repositories and the playbook (docs/reference/releases.md).
 release *args:
     deploy/package/release {{ args }}
 
@@ -139,7 +145,7 @@ release *args:
 package *args:
     deploy/package/build {{ args }}
 
-# The same for arm64, on Debian 12 for x86-64 (docs/start/release.md says what to install).
+# The same for arm64, on Debian 12 for x86-64 (docs/reference/releases.md says what to install).
 package-arm64:
     deploy/package/build --arm64
 

@@ -1,4 +1,4 @@
-"""The laboratory's server: answers each HL7 message with an AA, on the port given."""
+"""The laboratory's server: answers each HL7 message with an AA, at the address and port given."""
 import socketserver
 import sys
 
@@ -15,6 +15,6 @@ class Lab(socketserver.StreamRequestHandler):
 
 
 socketserver.ThreadingTCPServer.allow_reuse_address = True
-with socketserver.ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Lab) as server:
+with socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Lab) as server:
     print("listening", flush=True)
     server.serve_forever()

@@ -1,4 +1,4 @@
-"""Tests boxes and the playbook under systemd. Needs root; see docs/reference/testing.md."""
+"""Tests boxes and the playbook under systemd. Needs root; see docs/development/testing.md."""
 
 import argparse
 import os

@@ -163,7 +163,7 @@ class Fire:
         require("has the data of a node" in output, "a restored site is not restored again")
 
     def _adopt_archive(self) -> None:
-        """As docs/operate/recovery.md describes it."""
+        """As docs/operate/backup.md describes it."""
         site = self._site
         site.hosts["kms-2"].shell(f"runuser -u ward -- cp -r {FORMER_COPY} {ADOPTED}")
 

@@ -1,4 +1,4 @@
-"""A hospital whose boxes run under systemd, set up as docs/devices/boxes.md says.
+"""A hospital whose boxes run under systemd, set up as docs/guides/boxes.md says.
 
 device ── box ── 10.20.0.0/24 ── router ── 10.30.0.0/24 ─┬─ server
                                                          └─ node, core and collector

@@ -163,7 +163,7 @@ impl Config {
 
 fn invalid(path: &Path, problem: &str) -> Error {
     let message = format!(
-        "{}: {problem}; see docs/operate/collector.md",
+        "{}: {problem}; see docs/reference/settings.md",
         path.display()
     );
     Error::new(Reason::InvalidArgument, message)

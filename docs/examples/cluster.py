@@ -15,8 +15,17 @@ from typing import Any
 import grpc
 
 MAY_PASS = {
-    "SEALED", "NO_LEADER", "NO_QUORUM", "NOT_LINEARIZABLE", "UNAVAILABLE", "AUDIT_UNAVAILABLE",
-    "OVERLOADED", "DEADLINE", "EPOCH_MOVED", "NOT_LEADER", "CERTIFICATE_EXPIRED",
+    "SEALED",
+    "NO_LEADER",
+    "NO_QUORUM",
+    "NOT_LINEARIZABLE",
+    "UNAVAILABLE",
+    "AUDIT_UNAVAILABLE",
+    "OVERLOADED",
+    "DEADLINE",
+    "EPOCH_MOVED",
+    "NOT_LEADER",
+    "CERTIFICATE_EXPIRED",
     None,  # The connection failed: nobody gave a reason.
 }
 

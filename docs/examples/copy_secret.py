@@ -17,17 +17,26 @@ vault = hvac.Client().secrets.kv.v2
 ward = hvac.Client(url=os.environ["AGENT_ADDR"], token=token).secrets.kv.v2
 secret = {"mount_point": mount, "path": path}
 
-newest = vault.read_secret_version(**secret, raise_on_deleted_version=True)["data"]["metadata"]["version"]
+newest = vault.read_secret_version(**secret, raise_on_deleted_version=True)["data"]["metadata"][
+    "version"
+]
 placeholder = None
 for version in range(1, newest + 1):
     try:
-        data = vault.read_secret_version(**secret, version=version, raise_on_deleted_version=True)["data"]["data"]
+        data = vault.read_secret_version(**secret, version=version, raise_on_deleted_version=True)[
+            "data"
+        ]["data"]
     except hvac.exceptions.InvalidPath:
-        data = None  # Vault no longer has it. An empty version takes its number, and is destroyed after the next.
+        # Vault no longer has it. An empty version takes its number, and is destroyed later.
+        data = None
     try:
-        written = ward.create_or_update_secret(**secret, secret=data or {}, cas=version - 1)["data"]["version"]
+        written = ward.create_or_update_secret(**secret, secret=data or {}, cas=version - 1)[
+            "data"
+        ]["version"]
     except hvac.exceptions.InvalidRequest as error:
-        sys.exit(f"version {version} was not copied; if Ward has this name already, use another prefix: {error}")
+        sys.exit(
+            f"version {version} was not copied; if Ward has this name already, use another prefix: {error}"
+        )
     if written != version:
         sys.exit(f"version {version} has become {written}")
     if placeholder:

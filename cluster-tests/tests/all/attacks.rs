@@ -1,5 +1,5 @@
 //! What broke other systems, sent to a node with the limits of the product: it must run, serve, and
-//! use no more memory. docs/reference/security-tests.md names the advisories.
+//! use no more memory. docs/development/security-tests.md names the advisories.
 
 use std::path::Path;
 

@@ -1,36 +1,25 @@
-//! The documentation on five hosts, from installation to the first message, and again after a stop
-//! of the whole KMS: every block that names a host is run there unchanged.
+//! The manual on real hosts, from the installation to the worst day. peers/manual.md says which of
+//! its blocks run where.
 
 use std::path::Path;
 
 use cluster_harness::hosts::document::{Block, blocks};
 use cluster_harness::hosts::services::{Approver, Hosts};
 use cluster_harness::network::namespaces::Network;
-use cluster_harness::process::{files, wait};
+use cluster_harness::process::wait;
 use testkit::skip;
 
 const WARD: &str = env!("CARGO_BIN_EXE_ward-cluster");
 
-const HOSTS: [(&str, &str); 5] = [
+const HOSTS: [(&str, &str); 7] = [
     ("kms-1", "10.20.0.1"),
     ("kms-2", "10.20.0.2"),
     ("kms-3", "10.20.0.3"),
     ("edge-1", "10.20.0.4"),
     ("core-1", "10.20.0.5"),
+    ("collector", "10.20.0.9"),
+    ("mon-1", "10.20.0.64"),
 ];
-
-/// The pages whose blocks name hosts, in reading order: each continues from the state after the
-/// former ones.
-const PAGES: [&str; 5] = [
-    "start/by-hand.md",
-    "keys/access.md",
-    "keys/keys.md",
-    "keys/archive.md",
-    "operate/gateways.md",
-];
-
-/// It continues from the first of them.
-const WORST_DAY: &str = "operate/recovery.md";
 
 const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";
 
@@ -38,43 +27,19 @@ const SOFTHSM: &str = "/usr/lib/softhsm/libsofthsm2.so";
 #[ignore = "ci: real processes"]
 fn the_commands_of_the_documentation_work_unchanged() {
     if !Network::is_possible() {
-        skip("five hosts in network namespaces (needs root and iproute2)");
+        skip("hosts in network namespaces (needs root and iproute2)");
         return;
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let docs = repository.join("docs");
-    let guide: Vec<Block> = PAGES
-        .iter()
-        .flat_map(|page| page_blocks(&docs, page))
-        .collect();
-    assert!(guide.len() > 25, "the pages name hosts: {}", guide.len());
-    no_other_page_names_a_host(&docs);
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut hosts = hosts(&repository, dir.path());
-    let begun = sys::clock::monotonic();
-    let mut answers = 0;
-    let mut statuses = 0;
-    for block in &guide {
-        if block.script.contains(" nc -q") {
-            answers += 1;
-        }
-        let output = hosts.run(block);
-        if block.script.contains(" nc -q") {
-            let acknowledged = format!("MSA|AA|{answers}");
-            assert!(
-                output.contains(&acknowledged),
-                "{}: {output}",
-                block.location
-            );
-            let after = begun.elapsed().as_millis();
-            sys::terminal::print(format_args!("message {answers} answered after {after} ms"));
-        }
-        if block.script.contains("cluster status") {
-            statuses += 1;
-            assert!(output.contains("node-1"), "{}: {output}", block.location);
-        }
+
+    let [install, guides, _] = manual_blocks();
+    let steps = install.iter().chain(&guides);
+    let output: String = steps.map(|block| hosts.run(block)).collect();
+    for expected in ["node-3", "MSA|AA|1", "secret", "MSA|AA|2"] {
+        assert!(output.contains(expected), "no {expected:?} in:\n{output}");
     }
-    assert_eq!((answers, statuses), (2, 3), "positive control");
     all_vote(&hosts);
     archived(&hosts, &[".ward", "portal"], "");
 }
@@ -83,14 +48,13 @@ fn the_commands_of_the_documentation_work_unchanged() {
 #[ignore = "ci: real processes"]
 fn the_procedures_of_the_worst_day_work_unchanged() {
     if !Network::is_possible() {
-        skip("five hosts in network namespaces (needs root and iproute2)");
+        skip("hosts in network namespaces (needs root and iproute2)");
         return;
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let dir = tempfile::tempdir().expect("a temporary folder");
     let mut hosts = hosts(&repository, dir.path());
-    let [install, worst_day] =
-        [PAGES[0], WORST_DAY].map(|it| page_blocks(&repository.join("docs"), it));
+    let [install, _, worst_day] = manual_blocks();
     let [before, after, with_hsm] = hardened_blocks();
     start_provider(&mut hosts, dir.path());
     for block in install.iter().chain(&before) {
@@ -133,17 +97,26 @@ fn the_procedures_of_the_worst_day_work_unchanged() {
     }
 }
 
+fn manual_blocks() -> [Vec<Block>; 3] {
+    parts("manual.md", ["## Guides", "## The worst day"])
+}
+
 /// The blocks that harden the installation, and those of the procedures that have none in the
 /// manual.
 fn hardened_blocks() -> [Vec<Block>; 3] {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/hardened.md");
-    let text = std::fs::read_to_string(path).expect("the page");
-    let (before, rest) = text.split_once("## After").expect("a second part");
-    let (after, with_hsm) = rest.split_once("## With an HSM").expect("a third part");
+    parts("hardened.md", ["## After", "## With an HSM"])
+}
+
+/// The blocks of a plan before, between and after two headings.
+fn parts(plan: &str, [second, third]: [&str; 2]) -> [Vec<Block>; 3] {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers");
+    let text = std::fs::read_to_string(folder.join(plan)).expect("the plan");
+    let (before, rest) = text.split_once(second).expect("a second part");
+    let (between, after) = rest.split_once(third).expect("a third part");
     [
-        blocks("hardened.md", before),
-        blocks("hardened.md#after", after),
-        blocks("hardened.md#with-an-hsm", with_hsm),
+        blocks(plan, before),
+        blocks(&format!("{plan} {second}"), between),
+        blocks(&format!("{plan} {third}"), after),
     ]
 }
 
@@ -165,28 +138,12 @@ fn hosts(repository: &Path, dir: &Path) -> Hosts {
     let mut hosts = Hosts::new(&HOSTS, Path::new(WARD), &units, dir);
     let lab = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers/lab.py");
     let lab = lab.display().to_string();
-    hosts.start_program("core-1", "lab", Path::new("python3"), &[&lab, "6661"]);
+    let added = hosts.try_run("core-1", "root", "ip address add 10.30.0.7/32 dev lo");
+    added.expect("the server's address");
+    let arguments = [&lab, "10.30.0.7", "2575"];
+    hosts.start_program("core-1", "lab", Path::new("python3"), &arguments);
 
     hosts
-}
-
-fn page_blocks(docs: &Path, page: &str) -> Vec<Block> {
-    let text = std::fs::read_to_string(docs.join(page)).expect("a page of the documentation");
-    blocks(&format!("docs/{page}"), &text)
-}
-
-/// A block that names a host is run: its page is one of [`PAGES`].
-fn no_other_page_names_a_host(docs: &Path) {
-    for page in files::below(docs) {
-        let name = page
-            .strip_prefix(docs)
-            .expect("it is below")
-            .to_string_lossy();
-        if name.ends_with(".md") && !PAGES.contains(&&*name) && name != WORST_DAY {
-            let found = page_blocks(docs, &name);
-            assert!(found.is_empty(), "name the page in PAGES: {found:?}");
-        }
-    }
 }
 
 /// In the end three nodes vote, none is sealed, and both gateways are known.

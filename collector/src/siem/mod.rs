@@ -1,4 +1,4 @@
-//! Sends events, changes of findings and the audit logs to SIEMs (docs/operate/collector.md, ADR
+//! Sends events, changes of findings and the audit logs to SIEMs (docs/reference/collector.md, ADR
 //! 0061).
 //!
 //! Each destination has a task (`delivery`) that reads `record`s from the store and from the

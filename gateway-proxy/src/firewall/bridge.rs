@@ -44,13 +44,13 @@ impl DroppedTraffic {
     pub(crate) const REMEDY: &str = "let it accept input with the mark 0x57, and the answers \
         (ufw: `-A ufw-before-input -m mark --mark 0x57 -j ACCEPT` in before.rules; firewalld: \
         open the route's port), and check rp_filter: see \"Other firewalls\" in \
-        docs/devices/boxes.md";
+        docs/guides/boxes.md";
 
     /// What `bridged` means, and what to do.
     pub(crate) const BRIDGED_EXPLANATION: &str = "another firewall on this box drops traffic that \
         has no route, which may include alarms; let it forward within the bridge, or set \
         net.bridge.bridge-nf-call-iptables and -ip6tables to 0: see \"Other firewalls\" in \
-        docs/devices/boxes.md";
+        docs/guides/boxes.md";
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]

@@ -1,5 +1,5 @@
-//! The reasons of a gateway's faults. Gateways report them, nodes add some, and the manual's page of
-//! errors is made from their comments.
+//! The reasons of a gateway's faults. Gateways report them, nodes add some, and the manual's page
+//! of errors is made from their comments.
 
 /// Several gateways of the group have the floating address. Permit VRRP (IP protocol 112) between
 /// their hosts. It also shows for up to 5 s after the active host has failed.

@@ -330,7 +330,7 @@ pub struct PasswordSeen {
 #[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Fact {
-    /// One of the names in docs/operate/collector.md, such as `dicom.ae_title`.
+    /// One of the names in docs/reference/collector.md, such as `dicom.ae_title`.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     /// At most 256 bytes, without control characters. The device chose it: escape it for display.
@@ -2302,7 +2302,7 @@ pub struct Event {
     /// When it happened, corrected if the reporter's clock was wrong.
     #[prost(uint64, tag = "2")]
     pub time_ms: u64,
-    /// One of the kinds in docs/operate/collector.md, such as `refused`.
+    /// One of the kinds in docs/reference/errors.md, such as `refused`.
     #[prost(string, tag = "3")]
     pub kind: ::prost::alloc::string::String,
     /// The device, or empty.
@@ -3285,7 +3285,7 @@ pub struct Finding {
     /// People write it as `F-31`. It stays the same when the finding is resolved and returns.
     #[prost(uint64, tag = "1")]
     pub number: u64,
-    /// `advisory`, `advisory-question`, or a rule of docs/devices/findings.md.
+    /// `advisory`, `advisory-question`, or a rule of docs/reference/rules.md.
     #[prost(string, tag = "2")]
     pub rule: ::prost::alloc::string::String,
     /// What distinguishes the findings of the rule, such as a service; may be empty.

@@ -37,7 +37,7 @@ pub(crate) fn to_error(status: &Status, address: &str) -> Error {
     if status.code() == Code::OutOfRange {
         let message = format!(
             "a message to or from the collector at {address} is too large ({}); name fewer \
-             devices or findings, or see the limits in docs/operate/collector.md",
+             devices or findings, or see the limits in docs/reference/limits.md",
             status.message()
         );
         return Error::new(Reason::Unavailable, message);

@@ -6,6 +6,7 @@
 //! * Skipping a test: `skip.rs`
 //! * Random values and their seed: `random.rs`
 //! * Builds of other versions: `builds.rs`
+//! * Code from the manual: `manual.rs`
 //! * Crashes: `crash_plan.rs`
 //! * Failing syncs: `syncs.rs`
 //! * A share that hangs: `share.rs`
@@ -13,6 +14,7 @@
 
 pub mod builds;
 mod crash_plan;
+pub mod manual;
 pub mod random;
 mod share;
 mod skip;

@@ -1,4 +1,4 @@
-//! Code, HELP texts, manual, alert rules and dashboard name the same metrics.
+//! Code, HELP texts, alert rules and dashboard name the same metrics.
 
 use std::collections::BTreeSet;
 
@@ -28,9 +28,8 @@ const VERSIONS: &str = "libs/common/src/version.rs";
 
 const RULES: &str = "deploy/monitoring/ward.rules.yml";
 const RULE_TESTS: &str = "deploy/monitoring/ward.rules.test.yml";
-const MANUAL: &str = "docs/operate/monitoring.md";
 
-/// Finds metrics without a text, names without a metric, and alarms without a tested rule.
+/// Finds metrics without a text, names without a metric, and alerts without a test.
 pub fn check(files: &[File]) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut known = BTreeSet::new();
@@ -59,7 +58,7 @@ pub fn check(files: &[File]) -> Vec<Violation> {
         known.extend(recorded);
     }
     violations.extend(unknown_names(files, &known));
-    violations.extend(missing_rules(files));
+    violations.extend(untested_alerts(files));
     violations
 }
 
@@ -87,28 +86,8 @@ fn unknown_names(files: &[File], known: &BTreeSet<&str>) -> Vec<Violation> {
     violations
 }
 
-/// An alarm is the first cell of a row in the manual's table of alarms, or what follows "an alarm"
-/// on a line of any page.
-fn missing_rules(files: &[File]) -> Vec<Violation> {
-    let in_rules = lines(files, RULES).flat_map(|(_, line)| names(line));
-    let in_rules: BTreeSet<_> = in_rules.collect();
-    let table = lines(files, MANUAL).skip_while(|(_, line)| !line.starts_with("| Alarm when"));
-    let table = table.map_while(|(at, line)| Some((MANUAL, at, line.split('|').nth(1)?)));
-    let pages = files.iter().filter(|file| file.path.starts_with("docs/"));
-    let sentences = pages.flat_map(|file| {
-        let lines = (1..).zip(file.text.lines());
-        lines.filter_map(|(at, line)| Some((&*file.path, at, line.split_once("an alarm ")?.1)))
-    });
+fn untested_alerts(files: &[File]) -> Vec<Violation> {
     let mut violations = Vec::new();
-    for (path, at, alarm) in table.chain(sentences) {
-        for name in names(alarm).filter(|name| !in_rules.contains(name)) {
-            violations.push(Violation::new(
-                path,
-                at,
-                format!("give {name} an alert in {RULES}"),
-            ));
-        }
-    }
     for (at, line) in lines(files, RULES) {
         if let Some((_, alert)) = line.split_once("- alert: ")
             && !lines(files, RULE_TESTS).any(|(_, it)| it.contains(&format!("\"{alert}\"")))
@@ -160,14 +139,12 @@ mod tests {
             ),
             File::new(TEXTS[1].0, "ward_a Text.\nward_c Text."),
             File::new(RULES, "- alert: A\n  expr: ward_a_count > ward_d"),
-            File::new(MANUAL, "| Alarm when |\n| `ward_b` is 1 | `ward_a` |"),
         ];
         let found = check(&files);
         let expected = [
             "give ward_b a HELP text",
             "no code records ward_c",
             "no code records ward_d",
-            "give ward_b an alert",
             "let A fire",
         ];
         assert_eq!(found.len(), expected.len(), "{found:?}");

@@ -1,8 +1,9 @@
 //! `ward completions` and `ward man`: what shells and readers of manuals take from this definition.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use clap::{Arg, ArgAction, Args, Command};
+use clap::{Arg, ArgAction, Args, Command, ValueEnum};
 use clap_complete::Shell;
 
 use crate::error::{Failure, Reason};
@@ -22,6 +23,18 @@ pub(crate) struct ManArguments {
     /// The folder for the pages, created if it is missing, such as /usr/local/share/man/man1.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
+
+    /// The format of the pages.
+    #[arg(long, value_enum, default_value = "man")]
+    format: PageFormat,
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum PageFormat {
+    /// A page for each command, for `man`
+    Man,
+    /// A page for each top-level command, as in the manual's reference
+    Markdown,
 }
 
 /// Writes a shell's completion script to standard output.
@@ -76,12 +89,24 @@ fn leaked(name: &str) -> &'static str {
 /// Writes a page for the tool and each verb.
 pub(super) fn man(root: Command, arguments: &ManArguments) -> Result<(), Failure> {
     let out = &arguments.out;
+    let failure = |error| Failure::io(format!("cannot write pages to {}", out.display()), &error);
+
     // Manuals are for everyone.
-    sys::file::create_dirs(out, 0o755)
-        .and_then(|()| clap_mangen::generate_to(help::for_manual(root), out))
-        .map_err(|error| Failure::io(format!("cannot write pages to {}", out.display()), &error))?;
-    let page = out.join("ward.1");
-    print_note(format_args!("Try: man {}", page.display()));
+    sys::file::create_dirs(out, 0o755).map_err(failure)?;
+    match arguments.format {
+        PageFormat::Markdown => write_markdown(root, out).map_err(failure),
+        PageFormat::Man => {
+            clap_mangen::generate_to(help::for_manual(root), out).map_err(failure)?;
+            print_note(format_args!("Try: man {}", out.join("ward.1").display()));
+            Ok(())
+        }
+    }
+}
+
+fn write_markdown(root: Command, out: &Path) -> io::Result<()> {
+    for page in help::markdown::pages(root) {
+        fs::write(out.join(page.name), page.text)?;
+    }
     Ok(())
 }
 
@@ -96,7 +121,11 @@ mod tests {
     fn there_is_a_page_for_every_verb() {
         let dir = tempfile::tempdir().unwrap();
         let out = dir.path().join("man1");
-        man(Cli::command(), &ManArguments { out: out.clone() }).unwrap();
+        let arguments = ManArguments {
+            out: out.clone(),
+            format: PageFormat::Man,
+        };
+        man(Cli::command(), &arguments).unwrap();
         for page in [
             "ward.1",
             "ward-up.1",
@@ -110,8 +139,6 @@ mod tests {
 
     #[test]
     fn every_shell_has_a_script() {
-        use clap::ValueEnum;
-
         for shell in Shell::value_variants() {
             let script = script(Cli::command(), *shell).unwrap();
             assert!(

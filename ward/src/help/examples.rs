@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 
 use clap::Command;
 
+use super::notes;
 use super::overview::COLUMNS_MAX;
 
 /// The lines of a command's own section; `path` is `route add`, or empty for the tool.
@@ -40,20 +41,24 @@ pub(super) fn path_below(path: &str, name: &str) -> String {
     format!("{path} {name}").trim_start().to_owned()
 }
 
-/// Puts the examples at the end of the help of a command, and of those below it.
-pub(super) fn attach(command: Command, path: &str) -> Command {
+/// Puts the examples at the end of the help of a command, and of those below it. In the long help,
+/// its notes come before them.
+pub(super) fn attach(mut command: Command, path: &str) -> Command {
     let lines: Vec<_> = lines(&command, path).into_iter().map(wrapped).collect();
     let heading = if lines.len() == 1 {
         "Example"
     } else {
         "Examples"
     };
-    command
-        .after_help(format!("{heading}:\n{}", lines.join("\n")))
-        .mut_subcommands(|below| {
-            let path = path_below(path, below.get_name());
-            attach(below, &path)
-        })
+    let examples = format!("{heading}:\n{}", lines.join("\n"));
+
+    if let Some(notes) = notes::of(path) {
+        command = command.after_long_help(format!("Notes:\n{notes}\n\n{examples}"));
+    }
+    command.after_help(examples).mut_subcommands(|below| {
+        let path = path_below(path, below.get_name());
+        attach(below, &path)
+    })
 }
 
 fn lines(command: &Command, path: &str) -> Vec<&'static str> {

@@ -71,7 +71,7 @@ fn definition() -> Command {
 fn pages() -> Vec<PathBuf> {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut pages = vec![top.join("README.md")];
-    for folder in ["start", "devices", "keys", "operate", "reference"] {
+    for folder in ["start", "concepts", "guides", "operate", "reference"] {
         let entries = std::fs::read_dir(top.join("docs").join(folder)).unwrap();
         pages.extend(entries.map(|entry| entry.unwrap().path()));
     }

@@ -1,11 +1,13 @@
 //! What the tool adds to clap's help and usage errors: the overview, the order of commands,
-//! examples, and answers to wrong guesses.
+//! notes, examples, and answers to wrong guesses.
 
 mod examples;
 mod guesses;
 pub(crate) mod hints;
 #[cfg(test)]
 mod manual_tests;
+pub(crate) mod markdown;
+mod notes;
 mod overview;
 pub(crate) mod redact;
 pub(crate) mod spellings;
@@ -21,7 +23,7 @@ pub(crate) fn for_terminal(root: Command) -> Command {
     root.help_template(template)
 }
 
-/// The definition for manual pages: commands in their order, and examples at the end.
+/// The definition for manual pages: commands in their order, and notes and examples at the end.
 pub(crate) fn for_manual(root: Command) -> Command {
     examples::attach(overview::ordered(root), "")
 }

@@ -12,7 +12,7 @@ use crate::contain::{Site, is_reset};
 use crate::harness::{Stack, WAIT_MAX, free_address, succeeded, wait_for};
 use crate::servers::Server;
 
-/// Puts the first example of docs/keys/access.md about devices, made for this site.
+/// Puts the first example of docs/reference/access.md about devices, made for this site.
 fn forbid(site: &Site) {
     let file = site.stack.dir().join("flows.cedar");
     let text = format!(

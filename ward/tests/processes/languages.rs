@@ -1,36 +1,17 @@
-//! The programs of docs/keys/clients.md, as a reader types them: clients of the gRPC contract
+//! The programs of docs/examples, as a reader types them: clients of the gRPC contract
 //! with the usual libraries of their languages, which know nothing of Ward.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use common::reason::Reason;
 use tempfile::TempDir;
+use testkit::manual;
 
 use crate::harness::{Stack, skip, succeeded, wait_for};
 
-const PAGE: &str = include_str!("../../../docs/keys/clients.md");
 const PROTOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/proto");
-
-/// The programs of a page by their files' names: blocks whose info string is `LANGUAGE NAME`.
-pub(crate) fn programs(page: &str) -> BTreeMap<&str, String> {
-    let mut programs = BTreeMap::new();
-    let mut open: Option<&str> = None;
-    for line in page.lines() {
-        match (open, line.strip_prefix("```")) {
-            (None, Some(info)) => open = Some(info.split_once(' ').map_or("", |(_, name)| name)),
-            (Some(_), Some(_)) => open = None,
-            (Some(name), None) if !name.is_empty() => {
-                let program: &mut String = programs.entry(name).or_default();
-                program.push_str(line);
-                program.push('\n');
-            }
-            (Some(_) | None, None) => {}
-        }
-    }
-    programs
-}
 
 /// A folder with the programs, a cluster, and the folder of its application `portal`.
 struct Reader {
@@ -42,8 +23,9 @@ impl Reader {
     fn new(nodes: &str) -> Self {
         let stack = Stack::up(&["--nodes", nodes]);
         let folder = tempfile::tempdir().unwrap();
-        for (name, program) in programs(PAGE) {
-            std::fs::write(folder.path().join(name), program).unwrap();
+        for program in std::fs::read_dir(manual::path("examples")).unwrap() {
+            let program = program.unwrap();
+            std::fs::copy(program.path(), folder.path().join(program.file_name())).unwrap();
         }
         let reader = Self { stack, folder };
         let create = ["token", "create", "--role", "app", "--id", "portal"];
@@ -183,12 +165,13 @@ fn the_page_repeats_what_may_pass() {
     };
     let may_pass = Reason::ALL.iter().filter(|reason| reason.may_pass());
     let may_pass: BTreeSet<String> = may_pass.map(ToString::to_string).collect();
-    let row = PAGE.lines().find(|line| line.starts_with("| `SEALED`"));
+    let page = manual::read("reference/applications.md");
+    let row = page.lines().find(|line| line.starts_with("| `SEALED`"));
     let mut documented = reasons_in(row.unwrap());
     // It has a row of its own.
     documented.insert(Reason::NotLeader.to_string());
     assert_eq!(documented, may_pass);
-    let program = &programs(PAGE)["cluster.py"];
+    let program = manual::read("examples/cluster.py");
     let (_, set) = program.split_once("MAY_PASS = {").unwrap();
     let mut retried = reasons_in(set.split_once('}').unwrap().0);
     // Not transient by itself: the program reloads its certificate.

@@ -110,6 +110,7 @@ mod talk;
 mod terminal;
 mod test_message;
 mod three_nodes;
+mod tutorial;
 mod typing;
 mod udp;
 mod up_hardened;

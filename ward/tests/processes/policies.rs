@@ -1,7 +1,7 @@
 //! An application may do what a policy permits, as soon as it is put: the example of
-//! docs/keys/access.md, put by an operator.
+//! docs/reference/access.md, put by an operator.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
@@ -10,13 +10,9 @@ use crate::archive::{listed, message, send_messages};
 use crate::harness::{Stack, WARD, free_address, refused, succeeded, wait_for};
 use crate::servers::Server;
 
-/// The policy that docs/keys/access.md writes to a file.
+/// The manual's policy for an application.
 fn example() -> String {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/keys/access.md");
-    let page = std::fs::read_to_string(page).unwrap();
-    let (_, from) = page.split_once("cat > portal.cedar <<'END'\n").unwrap();
-    let (example, _) = from.split_once("END\n").unwrap();
-    example.to_owned()
+    testkit::manual::block("reference/access.md", "portal-uses-lab")
 }
 
 /// An enrolled application with this id.

@@ -349,9 +349,7 @@ fn a_node_with_a_token_alone_starts_and_opens_backups() {
     );
     nodes.json(&["backup", "verify", &file, "--config", &config]);
 
-    let manual = include_str!("../../../docs/operate/cluster.md");
-    let (_, example) = manual.rsplit_once("```toml").unwrap();
-    let example = example.split("```").next().unwrap();
+    let example = testkit::manual::block("reference/cluster.md", "[seal.pkcs11]");
     let out = nodes.text("restored");
     let example = example
         .replace("/var/lib/ward/node", &out)

@@ -1,5 +1,5 @@
 //! Attacks after public advisories for other systems, and what they may cause at most
-//! (docs/reference/security-tests.md has the list). `tests/attacks` runs them.
+//! (docs/development/security-tests.md has the list). `tests/attacks` runs them.
 //!
 //! Each is aimed at a [`TargetNode`], a real process with the limits of the product. Afterwards it
 //! must run, answer its operator, and use no more memory.

@@ -1,4 +1,11 @@
-//! The commands of a page of docs/: fenced blocks whose info string is `sh HOST[,HOST…] [USER]`.
+//! The steps of a plan, such as peers/manual.md: fenced blocks whose info string is
+//! `sh HOST[,HOST…] [USER]`.
+//!
+//! The line `from PAGE: TEXT` in a block stands for the manual's block with that text, so that the
+//! manual itself needs no marks. A line `replace OLD with NEW` changes the lines before it, where
+//! the manual says in words what to do differently.
+
+use testkit::manual;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
@@ -6,7 +13,7 @@ pub struct Block {
     /// The user; none for the user of the services.
     pub user: Option<String>,
     pub script: String,
-    /// The page, and the line on which it begins: `docs/start/by-hand.md:37`.
+    /// The plan, and the line on which it begins: `manual.md:37`.
     pub location: String,
 }
 
@@ -26,10 +33,7 @@ pub fn blocks(page: &str, text: &str) -> Vec<Block> {
                 }));
                 open = None;
             }
-            (Some(block), None) => {
-                block.script.push_str(line);
-                block.script.push('\n');
-            }
+            (Some(block), None) => add_line(&mut block.script, line),
             (None, Some(info)) => {
                 let mut parts = info
                     .strip_prefix("sh ")
@@ -49,6 +53,20 @@ pub fn blocks(page: &str, text: &str) -> Vec<Block> {
     blocks
 }
 
+fn add_line(script: &mut String, line: &str) {
+    let parts = |keyword: &str, separator: &str| line.strip_prefix(keyword)?.split_once(separator);
+
+    if let Some((page, text)) = parts("from ", ": ") {
+        *script += &manual::block(page, text);
+    } else if let Some((old, new)) = parts("replace ", " with ") {
+        assert!(script.contains(old), "no {old:?} in:\n{script}");
+        *script = script.replace(old, new);
+    } else {
+        *script += line;
+        script.push('\n');
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -66,5 +84,11 @@ mod tests {
         assert_eq!(found[0].host, "kms-1");
         assert_eq!(found[0].script, "yes \\\n  more\n");
         assert_eq!(found[0].location, "a.md:5");
+    }
+
+    #[test]
+    fn a_block_of_the_manual_is_included_and_changed() {
+        let text = "```sh a\nfrom operate/recovery.md: node remove\nreplace 3 with 2\nls\n```\n";
+        assert_eq!(blocks("a.md", text)[0].script, "ward node remove 2\nls\n");
     }
 }

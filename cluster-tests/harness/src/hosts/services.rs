@@ -6,7 +6,8 @@
 //! below a temporary one, all hosts share `/mnt/ward-backups`, `scp` copies, `nc` is a script, a
 //! script holds the shares, and `systemctl` starts the unit's ExecStart and waits for its READY=1,
 //! as systemd does. A block whose comment says `repeat until: TEXT` is repeated until it prints
-//! that. SoftHSM has its settings in the shared folder, and so stands for a network HSM.
+//! that. Alice has set `WARD_HOME`, as the manual tells her to. SoftHSM has its settings in the
+//! shared folder, and so stands for a network HSM.
 
 use std::collections::HashMap;
 use std::fs;
@@ -201,6 +202,9 @@ impl Hosts {
         let path = format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", stand_ins.display());
         command.args(["-euc", script]).env("PATH", path);
         command.env("SOFTHSM2_CONF", self.hsm_settings());
+        if user == "alice" {
+            command.env("WARD_HOME", self.localize(host, "/home/alice/.ward"));
+        }
         let output = command.stdin(Stdio::null()).output();
         output.expect("a shell can be started")
     }

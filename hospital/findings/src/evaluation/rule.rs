@@ -5,7 +5,8 @@ use collector_api::v1::Finding;
 
 use crate::decision::{UNCLEAR_SYSTEM, UNNAMED_MODEL};
 
-/// What a finding is about. Each has a file in `rules`, and an arm in `resolution`.
+/// What a finding is about. Each has a file in `rules`, and an arm in `resolution`. The manual's
+/// page of rules is made from the comments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
     /// An advisory affects the device. Resolved when it no longer does, as with a new version, or

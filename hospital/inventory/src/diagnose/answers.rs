@@ -76,8 +76,8 @@ impl Exchange<'_> {
             "its latest connection with {name} began with a TLS handshake, but its {protocol} \
              route is not set up for TLS"
         );
-        let advice = "Switch TLS off at the sender. Or set the route up for it: see \"Devices and \
-                      servers that speak TLS\" in docs/devices/network.md.";
+        let advice = "Switch TLS off at the sender. Or set the route up for it: see \
+                      docs/guides/tls.md.";
 
         let is_unanswered = answers.closed && answers.received_ms < answers.opened_ms;
         let is_rejected = answers.rejecting && answers.rejected_ms >= answers.opened_ms;

@@ -72,11 +72,11 @@ fn remedy(row: &Row, peer: &Peer) -> String {
     match routes.find(|route| route.listen == *name || route.server == *name) {
         Some(route) if route.listen == *name && !is_udp => format!(
             "Data has passed outside its route to {name}: look for events about missing firewall \
-             rules at its box and at the core (docs/devices/network.md)."
+             rules at its box and at the core (docs/reference/firewalls.md)."
         ),
         Some(route) if route.listen == *name => format!(
             "{name} sends to it without passing a core, so Ward cannot encrypt that: let it send \
-             through one (docs/devices/udp.md)."
+             through one (docs/reference/routes.md)."
         ),
         Some(route) => format!("Set {} as the device's server.", route.listen),
         None => {

@@ -127,7 +127,7 @@ impl Diagnoser<'_> {
             return diagnosis;
         };
 
-        let advice = "See \"Other firewalls\" in docs/devices/boxes.md.";
+        let advice = "See \"Other firewalls\" in docs/reference/firewalls.md.";
         if diagnosis.status.is_bad() {
             return diagnosis.with_note(&format!("Also, {note}."), advice);
         }
@@ -455,7 +455,7 @@ fn with_exposure(diagnosis: Diagnosis, row: &Row) -> Diagnosis {
              not protect or archive."
         );
         let advice = format!(
-            "Route the server's passive ports as {service}-data-PORT (docs/devices/network.md, FTP)."
+            "Route the server's passive ports as {service}-data-PORT (docs/reference/routes.md, FTP)."
         );
         return diagnosis.with_note(&note, advice);
     }

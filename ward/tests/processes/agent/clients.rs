@@ -1,13 +1,14 @@
-//! Vault as the reference, its command as a client, and the programs of docs/keys/agent.md.
+//! Vault as the reference, its command as a client, and the programs of the manual.
 
 use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use testkit::manual;
 
-use super::{Agent, PAGE, Process, granted_application};
+use super::{Agent, Process, granted_application};
 use crate::harness::{free_address, skip};
-use crate::languages::{has, programs};
+use crate::languages::has;
 use crate::nodes::Nodes;
 use crate::typing::assert_prints;
 
@@ -87,15 +88,13 @@ fn check_hvac_status(agent: &Agent) {
 }
 
 fn check_manual(agent: &Agent) {
-    let page = fs::read_to_string(PAGE).unwrap();
-    let programs = programs(&page);
     let folder = tempfile::tempdir().unwrap();
     let node_vault = "require.resolve('node-vault')";
     let compiler = ["--describe-module", "jdk.compiler"];
     let languages = [
         (
             "python3",
-            "agent.py",
+            "notes.py",
             has("python3", &["-c", "import hvac"]),
         ),
         ("node", "agent.js", has("node", &["-e", node_vault])),
@@ -103,7 +102,11 @@ fn check_manual(agent: &Agent) {
         ("sh", "agent.sh", has("curl", &["--version"])),
     ];
     for (runner, name, is_installed) in languages {
-        fs::write(folder.path().join(name), &programs[name]).unwrap();
+        let program = match name {
+            "notes.py" => manual::block("guides/applications.md", "import hvac"),
+            example => manual::read(&format!("examples/{example}")),
+        };
+        fs::write(folder.path().join(name), program).unwrap();
         if !is_installed {
             skip(&format!(
                 "{name} (install {runner} and its client of Vault or HTTP)"

@@ -9,7 +9,7 @@ use envelope::secret::SecretKey;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::{Agent, PAGE, Process, allowed_calls, granted_application, operate};
+use super::{Agent, Process, allowed_calls, granted_application, operate};
 use crate::harness::{WARD, files_below, skip, wait_for};
 use crate::languages::has;
 use crate::nodes::Nodes;
@@ -177,9 +177,8 @@ impl Database {
         let dir = database.0.path().display();
         let address = &agent.address;
         let token = &agent.token;
-        let page = fs::read_to_string(PAGE).unwrap();
-        let (_, block) = page.split_once("```ini\n[mariadb]\n").unwrap();
-        let (documented, _) = block.split_once("```").unwrap();
+        let block = testkit::manual::block("reference/applications.md", "[mariadb]");
+        let documented = block.strip_prefix("[mariadb]\n").unwrap();
         // Without accounts it needs no system tables. Only root is affected by `user`.
         let settings = format!(
             "[mariadbd]

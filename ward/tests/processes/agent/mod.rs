@@ -176,7 +176,6 @@ fn allowed_calls(nodes: &Nodes, id: &str, action: &str) -> Vec<Value> {
     records.filter(is_selected).collect()
 }
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/keys/agent.md");
 const ANY_PORT: &str = "127.0.0.1:0";
 const NOTE: &str = "note-canary-5d1e8b";
 const SHOWN_LINES_MAX: usize = 40;

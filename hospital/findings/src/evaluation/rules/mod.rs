@@ -1,5 +1,4 @@
-//! The rules, one in each file; `evidence` has what they share. docs/devices/findings.md describes
-//! them.
+//! The rules, one in each file; `evidence` has what they share. `Rule` describes them.
 
 pub(super) mod advisory;
 pub(super) mod alarms;
@@ -91,16 +90,6 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
 #[cfg(test)]
 mod tests {
     use super::testing::*;
-
-    #[test]
-    fn the_manual_describes_each_rule() {
-        let manual = include_str!("../../../../../docs/devices/findings.md");
-        for rule in Rule::ALL {
-            let is_of_advisory = [Rule::Advisory, Rule::Question].contains(&rule);
-            let is_described = manual.contains(&format!("| `{}`", rule.as_str()));
-            assert!(is_of_advisory || is_described, "{rule:?}");
-        }
-    }
 
     #[test]
     fn ten_thousand_devices_with_the_same_faults_give_few_findings() {

@@ -147,7 +147,7 @@ fn one_person_writes_no_secret_of_an_application() {
     }
 }
 
-/// A new action that can take two gets a rule, or a line here and in docs/keys/harden.md.
+/// A new action that can take two gets a rule, or a line here and in docs/reference/access.md.
 #[test]
 fn every_change_has_a_rule_or_is_left_to_one_person() {
     let left = "CreateKey RotateKey EnableKey EnableKeyVersion SetKeyMinimum SetKeyRotation \

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::error::Error;
 
 use quote::ToTokens;
-use syn::punctuated::Punctuated;
-use syn::{Attribute, Expr, GenericArgument, Item, Lit, Meta, PathArguments, Token};
+use syn::{Attribute, GenericArgument, Item, PathArguments};
+
+use crate::source::{self, arguments, comment};
 
 /// The types that derive `Deserialize`, by name.
 pub(crate) type Types = BTreeMap<String, Definition>;
@@ -103,16 +104,7 @@ fn value(variant: &syn::Variant, case: Option<&str>) -> Result<String, Box<dyn E
     match case {
         None => Ok(name),
         Some("lowercase") => Ok(name.to_lowercase()),
-        Some("kebab-case") => {
-            let mut text = String::new();
-            for letter in name.chars() {
-                if letter.is_uppercase() && !text.is_empty() {
-                    text.push('-');
-                }
-                text.push(letter.to_ascii_lowercase());
-            }
-            Ok(text)
-        }
+        Some("kebab-case") => Ok(source::separated(&name, '-')),
         Some(other) => Err(format!("rename_all = {other:?} is not known here: add it").into()),
     }
 }
@@ -129,29 +121,5 @@ fn is_deserialized(attributes: &[Attribute]) -> bool {
 
 /// The value of an option in `#[serde(…)]`; empty for one without a value.
 fn serde_option(attributes: &[Attribute], name: &str) -> Option<String> {
-    let option = arguments(attributes, "serde").find(|it| it.path().is_ident(name))?;
-    Some(text(&option).unwrap_or_default())
-}
-
-fn arguments(attributes: &[Attribute], name: &str) -> impl Iterator<Item = Meta> {
-    let named = attributes.iter().filter(move |it| it.path().is_ident(name));
-    let parse = Punctuated::<Meta, Token![,]>::parse_terminated;
-    named.flat_map(move |it| it.parse_args_with(parse).unwrap_or_default())
-}
-
-fn comment(attributes: &[Attribute]) -> String {
-    let lines = attributes.iter().filter(|it| it.path().is_ident("doc"));
-    let joined: String = lines.filter_map(|line| text(&line.meta)).collect();
-    joined.trim().to_owned()
-}
-
-/// The text in `name = "text"`.
-fn text(meta: &Meta) -> Option<String> {
-    if let Meta::NameValue(pair) = meta
-        && let Expr::Lit(literal) = &pair.value
-        && let Lit::Str(text) = &literal.lit
-    {
-        return Some(text.value());
-    }
-    None
+    source::option(attributes, "serde", name)
 }

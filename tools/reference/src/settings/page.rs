@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 
-use crate::types::{Definition, Key, Shape, Types};
+use super::types::{Definition, Key, Shape, Types};
 
 /// Describes the type `root`, and every table below it. Fails for a key without a comment.
 pub(crate) fn describe(root: &str, types: &Types) -> Result<String, Box<dyn Error>> {
@@ -110,7 +110,7 @@ mod tests {
 
     fn described(source: &str) -> Result<String, String> {
         let mut types = Types::new();
-        crate::types::read(source, &mut types).unwrap();
+        crate::settings::types::read(source, &mut types).unwrap();
         describe("Root", &types).map_err(|error| error.to_string())
     }
 
