@@ -427,6 +427,43 @@ fn without_an_archive_nothing_is_kept() {
     assert!(!files_below(&stack.dir().join("core")).iter().any(segment));
 }
 
+#[test]
+#[ignore = "ci: real processes"]
+fn a_run_with_the_archive_off_becomes_one_gap_of_all_devices() {
+    let echo = Server::echo();
+    let pump = free_address();
+    let route = format!("pump-1:tcp@{pump}={}", echo.address);
+    let mut first = Stack::up(&["--nodes", "1", "--route", &route]);
+    echo_whole(pump, b"archived");
+    wait_for("an object", || listed(&first).pop());
+    first.stop();
+
+    let restart = |mode| {
+        let mut again = Stack::new(&["--archive", mode]);
+        std::os::unix::fs::symlink(first.dir(), again.dir()).unwrap();
+        again.start();
+        again
+    };
+    let mut off = restart("off");
+    let from = common::time::rfc3339_or_unknown(sys::clock::wall_ms());
+    echo_whole(pump, b"not archived");
+    off.stop();
+
+    // The second start finds no mark.
+    for _ in 0..2 {
+        let mut on = restart("on");
+        let gaps = wait_for("the gap", || {
+            let gaps = assert_prints(on.ward(&["archive", "gaps"]), &[]);
+            gaps.contains("unclean-stop").then_some(gaps)
+        });
+        assert_eq!(gaps.matches("unclean-stop").count(), 1, "{gaps}");
+
+        let list = format!("archive list --device pump-1 --from {from} --require-complete");
+        assert!(!on.ward(&Vec::from_iter(list.split(' '))).status.success());
+        on.stop();
+    }
+}
+
 const CANARY: &str = "CANARY^PATIENT^XAVERIA";
 
 fn assert_an_empty_archive_is_not_verified(stack: &Stack) {

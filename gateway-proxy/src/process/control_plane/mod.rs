@@ -565,6 +565,7 @@ fn start_archive(
     client: &Client,
 ) -> Result<Archived, Error> {
     let Some(mut settings) = settings else {
+        mark_run_without_archive(config);
         return Ok((None, None));
     };
     settings.known = stores::archive(config);
@@ -592,6 +593,19 @@ fn start_archive(
         Error::new(reason, error.to_string()).with_source(error)
     })?;
     Ok((Some(started), Some(keys)))
+}
+
+/// A core that has never archived needs no mark: readers name the time before an archive.
+fn mark_run_without_archive(config: &Config) {
+    if stores::archive(config).is_none() {
+        return;
+    }
+
+    match writer::mark_run_without_archive(&config.state_dir, &config.identity_dir) {
+        Ok(()) => tracing::info!("archiving is off: this run becomes a gap once it is on again"),
+        Err(error) => tracing::error!(%error,
+            "cannot record that archiving is off: the archive will have no gap for this run"),
+    }
 }
 
 fn open_adopted(core: &CoreConfig, keys: Option<&Arc<KmsDataKeys>>) -> Vec<AdoptedArchive> {

@@ -4,6 +4,8 @@
 //! They are empty files, which a full disk usually takes: in the gateway's state and identity from
 //! the start, and in the archive after a failure. If no disk takes one, the gateway has its edges
 //! and the cluster store the run.
+//!
+//! A run with archiving off leaves the same marks, which released gateways also understand.
 
 use std::fs::{self, OpenOptions};
 use std::io;
@@ -17,6 +19,23 @@ use sys::store_thread::StoreThread;
 use super::WriterConfig;
 use super::segment::OutputFolder;
 use crate::reader::SPOOL;
+
+/// Marks the gateway's own folders for a run with archiving off. The next run that archives records
+/// the time since the archive's last commit as a gap of all devices.
+///
+/// # Errors
+///
+/// No folder has the mark.
+pub fn mark_run_without_archive(state_dir: &Path, identity_dir: &Path) -> io::Result<()> {
+    let mark = |dir| match create(dir) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
+        created => created,
+    };
+
+    // Both, since either folder may be replaced meanwhile.
+    let [in_state, in_identity] = [state_dir, identity_dir].map(mark);
+    in_state.or(in_identity)
+}
 
 pub(super) struct FailedStart {
     /// The folders in which this run has made no mark.

@@ -77,6 +77,7 @@ use common::known_store::KnownStore;
 pub use data_keys::{DataKeyProvider, Lease, ObjectKey};
 pub use device_names::ExpectedNames;
 use envelope::segment::SegmentFormat;
+pub use failed_start::mark_run_without_archive;
 pub use gap_log::GapListener;
 pub use open_segments::OpenSegments;
 pub use payload::release_thread_page;
