@@ -50,9 +50,6 @@ fn from_text(text: &str) -> Result<Certificates, BundleError> {
         return from_binary(&bytes);
     }
 
-    if PemProblem::of(text.as_bytes()) == Some(PemProblem::Joined) {
-        return Err(BundleError::Format(PemProblem::Joined));
-    }
     if text.matches(BEGIN).count() != text.matches(END).count() {
         return Err(BundleError::Damaged);
     }

@@ -21,24 +21,14 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> 
     let text = read(path)?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let found = found.ok().filter(|all| !all.is_empty());
-    let found = found.ok_or_else(|| missing(path, "certificate", &text))?;
-
-    // The parser skips such a block. It is no error, since the others may be all that is needed.
-    if PemProblem::of(&text) == Some(PemProblem::Joined) {
-        let problem = PemProblem::Joined;
-        sys::terminal::warn_once(format!(
-            "{} is read only in part, since it {problem}",
-            path.display()
-        ));
-    }
-    Ok(found)
+    found.ok_or_else(|| missing(path, "certificate", &text))
 }
 
 /// Reads what a CA has issued, in the file's order: PEM, DER or PKCS#7.
 ///
 /// # Errors
 ///
-/// As [`certificates`], and if one begins on the last line of another.
+/// As [`certificates`].
 pub fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
     bundle::certificates(&read_bytes(path)?).map_err(|error| {
         let message = format!("{} {error}", path.display());
@@ -60,7 +50,30 @@ pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
 }
 
 fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
-    Ok(sys::text::without_byte_order_marks(&read_bytes(path)?).into())
+    let text = Zeroizing::new(sys::text::without_byte_order_marks(&read_bytes(path)?));
+    Ok(with_separate_blocks(&text))
+}
+
+/// Adds a line break where a block begins on the last line of another, as when files without a last
+/// line feed are joined. The parser would skip that block.
+fn with_separate_blocks(text: &[u8]) -> Zeroizing<Vec<u8>> {
+    // It never grows, which would leave a copy of a key behind.
+    let mut separate = Zeroizing::new(Vec::with_capacity(2 * text.len()));
+    let mut line_has_end = false;
+
+    for (at, byte) in text.iter().enumerate() {
+        let rest = &text[at..];
+        if matches!(byte, b'\r' | b'\n') {
+            line_has_end = false;
+        } else if rest.starts_with(b"-----END") {
+            line_has_end = true;
+        } else if line_has_end && rest.starts_with(b"-----BEGIN") {
+            separate.push(b'\n');
+            line_has_end = false;
+        }
+        separate.push(*byte);
+    }
+    separate
 }
 
 fn read_bytes(path: &Path) -> Result<Zeroizing<Vec<u8>>, Error> {
@@ -112,8 +125,6 @@ mod tests {
             private_key(file.path()).unwrap_err().message().to_owned()
         };
 
-        let joined = made.cert.pem().trim_end().to_owned() + &made.signing_key.serialize_pem();
-        assert!(refusal(joined.as_bytes()).contains("without a line break"));
         assert!(refusal(&made.signing_key.serialize_der()).contains("`openssl pkey -inform der"));
 
         std::fs::write(&file, made.cert.der()).unwrap();
@@ -122,13 +133,22 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_needs_line_breaks_between_its_certificates() {
-        let block = "-----BEGIN CERTIFICATE-----\nBwcH\n-----END CERTIFICATE-----";
+    fn blocks_that_are_joined_without_a_line_break_are_all_read() {
+        let block = |kind| format!("-----BEGIN {kind}-----\nBwcH\n-----END {kind}-----");
+        let blocks = ["CERTIFICATE", "CERTIFICATE", "PRIVATE KEY", "CERTIFICATE"].map(block);
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, block.repeat(2)).unwrap();
-        let error = chain(file.path()).unwrap_err();
-        assert!(error.message().contains("without a line break"));
-        std::fs::write(&file, format!("{block}\n{block}\n")).unwrap();
-        assert_eq!(chain(file.path()).unwrap().len(), 2);
+
+        for between in ["", " ", "\u{feff}", "\n"] {
+            std::fs::write(&file, blocks.join(between)).unwrap();
+            assert_eq!(certificates(file.path()).unwrap().len(), 3, "{between:?}");
+            assert_eq!(chain(file.path()).unwrap().len(), 3, "{between:?}");
+            assert_eq!(private_key(file.path()).unwrap().secret_der(), [7; 3]);
+        }
+    }
+
+    #[test]
+    fn a_block_that_is_commented_out_stays_so() {
+        let text = b"-----END A-----\n# -----BEGIN B-----\n";
+        assert_eq!(*with_separate_blocks(text), text);
     }
 }
