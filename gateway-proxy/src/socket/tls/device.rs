@@ -217,6 +217,10 @@ impl CertificateSource for Arc<TlsProfile> {
         certificates.chain(self.client_ca.as_deref()).collect()
     }
 
+    fn own_chains(&self) -> Vec<&Path> {
+        self.certificates.iter().map(|own| &*own.chain).collect()
+    }
+
     fn make(&self) -> Result<ServerConfig, FilesError> {
         let own = self.certificates.iter().map(certified);
         let own = own.map(|own| own.map(Arc::new));

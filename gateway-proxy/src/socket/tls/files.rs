@@ -1,19 +1,21 @@
 //! What is made of certificate and key files that others update: a hospital's own PKI, or its ACME
 //! client. The files are checked when they are used, and read again when they have changed; if they
-//! cannot be read, the former ones stay in use.
+//! cannot be read, the former ones stay in use. They also stay while a former certificate is valid
+//! and its replacement is not. The first files are used whatever their dates: clocks can be wrong.
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use arc_swap::ArcSwapOption;
+use common::time::rfc3339_or_unknown;
 use net::tls::pem_file;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, RootCertStore};
 use rustls_pki_types::CertificateDer;
-use x509_parser::prelude::{FromDer, X509Certificate};
+use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
 use crate::config::CertificateFiles;
 use crate::limits::TLS_FILES_CHECK_INTERVAL;
@@ -23,6 +25,9 @@ pub trait CertificateSource: Send + Sync + 'static {
     type Made: Send + Sync + 'static;
 
     fn files(&self) -> Vec<&Path>;
+
+    /// Those of the files that begin with a certificate which the gateway presents.
+    fn own_chains(&self) -> Vec<&Path>;
 
     /// Reads them.
     ///
@@ -82,6 +87,10 @@ struct FileVersions {
     at: Instant,
     /// Of each file; `None` where there is none.
     files: Vec<Option<Stamp>>,
+    /// Of each own certificate that is in use.
+    in_use: Vec<Option<CertificateDates>>,
+    /// Whether the files were not taken because of their dates, which time can change.
+    is_deferred: bool,
 }
 
 /// Changes whenever a file is written or replaced, or others may read it.
@@ -96,10 +105,12 @@ impl<S: CertificateSource> Reloading<S> {
             seen: Mutex::new(FileVersions {
                 at: sys::clock::monotonic(),
                 files,
+                in_use: Vec::new(),
+                is_deferred: false,
             }),
             source,
         };
-        renewed.read();
+        renewed.read(own_dates(&renewed.source));
         Arc::new(renewed)
     }
 
@@ -109,7 +120,8 @@ impl<S: CertificateSource> Reloading<S> {
     /// There was nothing, and the files cannot be used.
     pub fn check(&self) -> Result<(), FilesError> {
         if self.made.load().is_none() {
-            self.made.store(Some(Arc::new(self.source.make()?)));
+            let dates = own_dates(&self.source);
+            self.store(self.source.make()?, dates);
         }
         Ok(())
     }
@@ -122,7 +134,8 @@ impl<S: CertificateSource> Reloading<S> {
     pub async fn current(self: &Arc<Self>) -> Option<Arc<S::Made>> {
         if self.is_due() {
             let renewed = Arc::clone(self);
-            let reloaded = tokio::task::spawn_blocking(move || renewed.reload()).await;
+            let reload = move || renewed.reload(sys::clock::wall_ms());
+            let reloaded = tokio::task::spawn_blocking(reload).await;
             if let Err(error) = reloaded {
                 tracing::error!(%error, "certificate files not checked");
             }
@@ -133,7 +146,7 @@ impl<S: CertificateSource> Reloading<S> {
     /// Whether the caller has to check the files; all other callers use what there is.
     fn is_due(&self) -> bool {
         let now = sys::clock::monotonic();
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen();
         let is_due = now.duration_since(seen.at) >= TLS_FILES_CHECK_INTERVAL;
         if is_due {
             seen.at = now;
@@ -141,21 +154,40 @@ impl<S: CertificateSource> Reloading<S> {
         is_due
     }
 
-    fn reload(&self) {
+    fn reload(&self, now_ms: u64) {
         // Before they are read: what changes meanwhile is seen the next time.
         let files = stamps(&self.source);
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen();
         let has_changed = seen.files != files;
         seen.files = files;
+        if !has_changed && !seen.is_deferred {
+            return;
+        }
         drop(seen);
-        if has_changed {
-            self.read();
+
+        let dates = own_dates(&self.source);
+        let mut seen = self.seen();
+        let invalid = invalid_replacement(&seen.in_use, &dates, now_ms);
+        seen.is_deferred = invalid.is_some();
+        drop(seen);
+
+        match invalid {
+            None => self.read(dates),
+            Some((at, new)) if has_changed => {
+                let path = self.source.own_chains()[at].display();
+                let valid_from = rfc3339_or_unknown(new.not_before_ms);
+                let valid_until = rfc3339_or_unknown(new.not_after_ms);
+                tracing::error!(%path, valid_from, valid_until,
+                    "the new certificate is not valid now: the former files stay in use until it \
+                     is, until their certificate expires, or until the gateway restarts");
+            }
+            Some(_) => {}
         }
     }
 
-    fn read(&self) {
+    fn read(&self, dates: Vec<Option<CertificateDates>>) {
         match self.source.make() {
-            Ok(made) => self.made.store(Some(Arc::new(made))),
+            Ok(made) => self.store(made, dates),
             Err(error) => {
                 let in_use = self.made.load().is_some();
                 let error = common::error::with_causes(&error);
@@ -163,6 +195,36 @@ impl<S: CertificateSource> Reloading<S> {
             }
         }
     }
+
+    fn store(&self, made: S::Made, dates: Vec<Option<CertificateDates>>) {
+        let mut seen = self.seen();
+        seen.in_use = dates;
+        self.made.store(Some(Arc::new(made)));
+    }
+
+    fn seen(&self) -> MutexGuard<'_, FileVersions> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// `None` for a file that cannot be read, which `make` reports.
+fn own_dates(source: &impl CertificateSource) -> Vec<Option<CertificateDates>> {
+    let chains = source.own_chains().into_iter();
+    chains.map(|path| facts(path).ok()).collect()
+}
+
+/// The first of the `new` certificates that is not valid and would replace a valid one, with its
+/// position.
+fn invalid_replacement<'a>(
+    in_use: &[Option<CertificateDates>],
+    new: &'a [Option<CertificateDates>],
+    now_ms: u64,
+) -> Option<(usize, &'a CertificateDates)> {
+    let mut pairs = in_use.iter().zip(new).enumerate();
+    pairs.find_map(|(at, (former, new))| {
+        let (former, new) = former.as_ref().zip(new.as_ref())?;
+        (former.is_valid_at(now_ms) && !new.is_valid_at(now_ms)).then_some((at, new))
+    })
 }
 
 fn stamps(source: &impl CertificateSource) -> Vec<Option<Stamp>> {
@@ -184,10 +246,18 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FilesEr
 /// What a certificate says of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateDates {
+    /// When it begins, in ms since 1970.
+    pub not_before_ms: u64,
     /// When it ends, in ms since 1970.
     pub not_after_ms: u64,
     /// The names and addresses that it is for.
     pub names: Vec<String>,
+}
+
+impl CertificateDates {
+    fn is_valid_at(&self, now_ms: u64) -> bool {
+        (self.not_before_ms..=self.not_after_ms).contains(&now_ms)
+    }
 }
 
 /// Reads what the first certificate in a file says of itself.
@@ -203,9 +273,10 @@ pub fn facts(path: &Path) -> Result<CertificateDates, FilesError> {
     let (_, parsed) = X509Certificate::from_der(&own[0]).map_err(|_| unusable())?;
     let names = parsed.subject_alternative_name().map_err(|_| unusable())?;
     let names = names.iter().flat_map(|names| &names.value.general_names);
-    let not_after_s = parsed.validity().not_after.timestamp();
+    let in_ms = |time: ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0) * 1000;
     Ok(CertificateDates {
-        not_after_ms: u64::try_from(not_after_s).unwrap_or(0) * 1000,
+        not_before_ms: in_ms(parsed.validity().not_before),
+        not_after_ms: in_ms(parsed.validity().not_after),
         names: names.map(ToString::to_string).collect(),
     })
 }
@@ -232,4 +303,82 @@ pub fn certified(files: &CertificateFiles) -> Result<CertifiedKey, FilesError> {
         key: files.key.clone(),
         source,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// One file with a certificate and its key.
+    struct Pair(tempfile::NamedTempFile);
+
+    impl Pair {
+        /// Replaces the file, so that its stamp changes whatever the resolution of its times.
+        fn issue(&self, first_year: i32, last_year: i32) {
+            let mut params = rcgen::CertificateParams::new(["edge.test".to_owned()]).unwrap();
+            params.not_before = rcgen::date_time_ymd(first_year, 1, 1);
+            params.not_after = rcgen::date_time_ymd(last_year, 12, 31);
+            let key = rcgen::KeyPair::generate().unwrap();
+            let text = params.self_signed(&key).unwrap().pem() + &key.serialize_pem();
+            sys::file::write_atomic(self.0.path(), text.as_bytes(), 0o600).unwrap();
+        }
+    }
+
+    impl CertificateSource for Pair {
+        /// The year in which the certificate begins.
+        type Made = String;
+
+        fn files(&self) -> Vec<&Path> {
+            vec![self.0.path()]
+        }
+
+        fn own_chains(&self) -> Vec<&Path> {
+            self.files()
+        }
+
+        fn make(&self) -> Result<String, FilesError> {
+            Ok(rfc3339_or_unknown(facts(self.0.path())?.not_before_ms)[..4].to_owned())
+        }
+    }
+
+    fn open(first_year: i32, last_year: i32) -> Arc<Reloading<Pair>> {
+        let pair = Pair(tempfile::NamedTempFile::new().unwrap());
+        pair.issue(first_year, last_year);
+        Reloading::open(pair)
+    }
+
+    fn used_in(files: &Reloading<Pair>, year: i32) -> String {
+        let now_ms = common::time::parse_rfc3339(&format!("{year}-06-01T00:00:00.000Z"));
+        files.reload(now_ms.unwrap());
+        files.made.load_full().unwrap().to_string()
+    }
+
+    #[test]
+    fn a_certificate_that_is_not_valid_yet_is_taken_when_it_is() {
+        let files = open(2000, 2010);
+        files.source().issue(2005, 2015);
+        assert_eq!(used_in(&files, 2003), "2000");
+        assert_eq!(used_in(&files, 2004), "2000");
+        assert_eq!(used_in(&files, 2005), "2005");
+    }
+
+    #[test]
+    fn an_expired_certificate_does_not_replace_a_valid_one() {
+        let files = open(2000, 2010);
+        files.source().issue(1990, 1995);
+        assert_eq!(used_in(&files, 2003), "2000");
+
+        files.source().issue(2002, 2012);
+        assert_eq!(used_in(&files, 2003), "2002");
+    }
+
+    #[test]
+    fn without_a_valid_certificate_the_dates_refuse_none() {
+        let files = open(2000, 2010);
+        assert_eq!(used_in(&files, 1980), "2000");
+
+        files.source().issue(2020, 2030);
+        assert_eq!(used_in(&files, 2010), "2000");
+        assert_eq!(used_in(&files, 2011), "2020");
+    }
 }

@@ -44,6 +44,10 @@ impl CertificateSource for ServerTls {
         own.chain([&**trusted]).collect()
     }
 
+    fn own_chains(&self) -> Vec<&Path> {
+        self.certificate.iter().map(|own| &*own.chain).collect()
+    }
+
     fn make(&self) -> Result<ClientConfig, FilesError> {
         let provider = net::crypto_provider::provider();
         let algorithms = provider.signature_verification_algorithms;
