@@ -84,18 +84,28 @@ fn certificate(
             return None;
         }
     };
-    let path = own.chain.display();
+    dates(report, subject, &own.chain, &facts, sys::clock::wall_ms());
+    Some(facts)
+}
+
+fn dates(report: &mut Report, subject: &str, path: &Path, facts: &CertificateDates, now_ms: u64) {
+    let path = path.display();
     let until = shown(facts.not_after_ms);
-    let left_ms = facts.not_after_ms.saturating_sub(sys::clock::wall_ms());
+    let left_ms = facts.not_after_ms.saturating_sub(now_ms);
     let remedy = "renew it in its place: the gateway reads it again by itself";
+
     if left_ms == 0 {
         report.fail(subject, format!("{path} ended at {until}"), remedy);
+    } else if now_ms < facts.not_before_ms {
+        let finding = format!("{path} is not valid before {}", shown(facts.not_before_ms));
+        let remedy = "peers refuse it until then: check this host's clock, or put a certificate \
+                      that is valid now in its place";
+        report.warn(subject, finding, remedy);
     } else if Duration::from_millis(left_ms) < SOON {
         report.warn(subject, format!("{path} ends at {until}"), remedy);
     } else {
         report.ok(subject, format!("{path} is valid until {until}"));
     }
-    Some(facts)
 }
 
 fn trusted(report: &mut Report, subject: &str, path: &Path) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kms_client::model::{RouteList, StoredReverseRoute};
+use protocols::protocol::Protocol;
 
 use super::plan::Plan;
 use super::route_listeners::RouteDirection;
@@ -62,6 +63,7 @@ pub(crate) fn running(stack: &Stack, listed: Option<ClusterRoutes>, took: Durati
     print_given_routes(plan);
     listed.iter().for_each(print_cluster_routes);
     warn_of_exposed_servers(plan);
+    warn_of_routes_without_tls(plan);
     print_note(format_args!(
         "Try, in another terminal:\n  export WARD_HOME={}",
         crate::output::shell_quoted(plan.layout().root())
@@ -167,6 +169,31 @@ fn warn_of_exposed_servers(plan: &Plan) {
         }
     }
 }
+
+/// The options for TLS make profiles, which only the routes and services of the cluster can name.
+fn warn_of_routes_without_tls(plan: &Plan) {
+    if plan.tls().is_empty() {
+        return;
+    }
+
+    for listener in plan.served_listeners() {
+        let route = &listener.route;
+        let (option, advice) = match listener.direction {
+            // The device and its server speak TLS with each other.
+            _ if route.protocol == Protocol::Tls => continue,
+            RouteDirection::ToService if route.protocol.is_udp() => ("--route", ""),
+            RouteDirection::ToService => ("--route", HOW_TO_GET_TLS),
+            RouteDirection::ToDevice => ("--reverse-route", ""),
+        };
+        print_note(format_args!(
+            "warning: {option} {route} uses no TLS with its device or its server: the options for \
+             TLS do not apply to it{advice}"
+        ));
+    }
+}
+
+const HOW_TO_GET_TLS: &str = ". For TLS, replace it with `ward service add … --profile tls` (to \
+    the server) and `ward route add … --profile tls` (from the device)";
 
 const ROUTES_SHOWN_MAX: usize = 20;
 

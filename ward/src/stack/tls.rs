@@ -11,7 +11,7 @@ use clap::builder::{PathBufValueParser, TypedValueParser};
 use gateway_proxy::config::file::{
     CertificateFiles, LegacyTls, RouteProfile, ServerTls, ServiceProfile, TlsProfileSection,
 };
-use gateway_proxy::socket::tls::files::{self, FilesError};
+use gateway_proxy::socket::tls::files::{self, CertificateDates, FilesError};
 use gateway_proxy::socket::tls::pinned;
 use serde::{Deserialize, Serialize};
 
@@ -177,11 +177,9 @@ impl TlsProfiles {
                     ca.display()
                 ));
             }
-            if let Ok(dates) = files::facts(&certificate.chain)
-                && dates.not_after_ms < sys::clock::wall_ms()
-            {
-                let end = local(dates.not_after_ms);
-                print_note(format_args!("warning: {chain} expired at {end}; renew it"));
+            let dates = files::facts(&certificate.chain).ok();
+            if let Some(problem) = dates.and_then(|it| date_problem(&it, sys::clock::wall_ms())) {
+                print_note(format_args!("warning: {chain} {problem}"));
             }
         }
 
@@ -191,6 +189,10 @@ impl TlsProfiles {
                 path.display()
             ));
         }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.devices.is_none() && self.servers.is_none()
     }
 
     /// Saves them for the next start, durably.
@@ -255,6 +257,24 @@ impl TlsProfiles {
     }
 }
 
+/// Only a warning, since this machine's clock may be wrong.
+fn date_problem(dates: &CertificateDates, now_ms: u64) -> Option<String> {
+    if dates.not_after_ms < now_ms {
+        return Some(format!(
+            "expired at {}; renew it",
+            local(dates.not_after_ms)
+        ));
+    }
+
+    (now_ms < dates.not_before_ms).then(|| {
+        format!(
+            "is not valid before {}, and devices refuse it until then; check this machine's clock, \
+             or use another certificate",
+            local(dates.not_before_ms)
+        )
+    })
+}
+
 /// The gateways have another working directory at a later start. Links are not followed, since a
 /// renewal may change them.
 fn absolute() -> impl TypedValueParser<Value = PathBuf> {
@@ -278,3 +298,22 @@ fn unusable(option: &str, error: FilesError) -> Failure {
 const NAME: &str = "tls";
 
 const HEAD: &str = "# Written by `ward up`; a start without its options for TLS uses these.\n";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_warned_of_before_and_after_its_dates() {
+        let dates = CertificateDates {
+            not_before_ms: 2_000,
+            not_after_ms: 4_000,
+            names: Vec::new(),
+        };
+        let problem = |now_ms| date_problem(&dates, now_ms);
+
+        assert!(problem(1_999).unwrap().starts_with("is not valid before"));
+        assert_eq!(problem(2_000).or(problem(4_000)), None);
+        assert!(problem(4_001).unwrap().starts_with("expired at"));
+    }
+}

@@ -128,3 +128,32 @@ fn tls_ends_at_the_edge_and_begins_at_the_core_also_after_a_start_without_the_op
     pinning.start();
     assert_prints(send(as_device), &["answer: AA"]);
 }
+
+#[test]
+#[ignore = "ci: real processes"]
+fn a_given_route_without_tls_and_a_certificate_of_the_future_are_warned_of() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    params.not_before = rcgen::date_time_ymd(4000, 1, 1);
+    let key = rcgen::KeyPair::generate().unwrap();
+    let pair = params.self_signed(&key).unwrap().pem() + &key.serialize_pem();
+    std::fs::write(dir.path().join("own.pem"), pair).unwrap();
+
+    let [plain, passed, server] = [(); 3].map(|()| free_address());
+    let routes = format!("--route a:hl7@{plain}={server} --route b:tls@{passed}={server}");
+    let own = dir.path().join("own.pem").display().to_string();
+    let options = format!("--nodes 1 --collector off --tls-cert {own} --tls-key {own} {routes}");
+    let mut stack = Stack::new(&Vec::from_iter(options.split(' ')));
+    stack.start();
+
+    let messages = stack.messages();
+    let warning = format!("--route a:hl7@{plain}={server} uses no TLS");
+    assert!(messages.contains(&warning), "{messages}");
+    assert_eq!(messages.matches("uses no TLS").count(), 1, "{messages}");
+    assert!(messages.contains("is not valid before"), "{messages}");
+
+    let config = stack.dir().join("edge/gateway.toml").display().to_string();
+    let checked = stack.ward(&["gateway", "--check", "--config", &config]);
+    let printed = String::from_utf8([checked.stdout, checked.stderr].concat()).unwrap();
+    assert!(printed.contains("is not valid before"), "{printed}");
+}
