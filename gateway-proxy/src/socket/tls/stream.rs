@@ -283,3 +283,16 @@ fn failed(error: TlsError) -> io::Error {
 
 const OVERSIZED: &str = "the peer's record is too large";
 const TRUNCATED: &str = "the connection ended without close_notify";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `ward device diagnose` reads these words in the detail of a refusal.
+    #[test]
+    fn an_alert_is_reported_as_released() {
+        let alert = rustls::Error::AlertReceived(rustls::AlertDescription::UnknownCA);
+        let text = failed(alert.into()).to_string();
+        assert!(text.ends_with("received fatal alert: UnknownCA"), "{text}");
+    }
+}

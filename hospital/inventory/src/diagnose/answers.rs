@@ -284,10 +284,14 @@ impl Exchange<'_> {
         let Some(answers) = &self.conversation.answers else {
             let gateway = &self.row.gateway;
             let why = format!(
-                "not confirmed: it talked to {name} {} ago, and {gateway} has reported no answers.",
+                "not confirmed: it talked to {name} {} ago, and {gateway} may not have reported \
+                 the answer yet.",
                 ago(self.peer.last_seen_ms)
             );
-            let advice = format!("If that lasts more than a few seconds, upgrade {gateway}.");
+            let advice = format!(
+                "Ask again in a few seconds. If this stays, {gateway} may be too old to report \
+                 answers: compare the versions (ward cluster status)."
+            );
             return Diagnosis::unknown(Cause::Unconfirmed, why, advice);
         };
         // One direction alone is no fault: FTP's data connections and many devices use only one.

@@ -41,6 +41,25 @@ impl MessageRemedy {
     }
 }
 
+/// Why and what to do, if the peer has refused the certificate of the gateway itself.
+///
+/// Gateways of all releases report the peer's alert in the words of the TLS library.
+pub(super) fn own_certificate_refused(
+    reason: RefusalReason,
+    detail: &str,
+) -> Option<(&'static str, &'static str)> {
+    let (_, rest) = detail.split_once(RECEIVED_ALERT)?;
+    let alert = rest.split(|it: char| !it.is_ascii_alphabetic()).next()?;
+    if !CERTIFICATE_ALERTS.contains(&alert) {
+        return None;
+    }
+
+    if reason == RefusalReason::DeviceTls {
+        return Some(EDGE_CERTIFICATE_REFUSED);
+    }
+    (reason == RefusalReason::UpstreamTls).then_some(CORE_CERTIFICATE_REFUSED)
+}
+
 pub(super) fn why(reason: RefusalReason) -> &'static str {
     match reason {
         RefusalReason::SourceNotPermitted => UNKNOWN.0,
@@ -155,6 +174,30 @@ pub(super) fn advice(reason: RefusalReason, id: &str, fill: impl Fn(&str) -> Str
 
     fill(template).into()
 }
+
+const RECEIVED_ALERT: &str = "received fatal alert: ";
+
+/// With these a peer refuses the certificate that it was shown (RFC 8446, section 6.2).
+const CERTIFICATE_ALERTS: [&str; 6] = [
+    "BadCertificate",
+    "UnsupportedCertificate",
+    "CertificateRevoked",
+    "CertificateExpired",
+    "CertificateUnknown",
+    "UnknownCA",
+];
+
+const EDGE_CERTIFICATE_REFUSED: (&str, &str) = (
+    "it does not accept the edge gateway's own certificate",
+    "Check the dates, names and issuers of the certificate in its route's TLS profile (ward \
+     gateway --check --config FILE, on the edge's host). Then check that the device trusts its \
+     authority, and the device's clock.",
+);
+const CORE_CERTIFICATE_REFUSED: (&str, &str) = (
+    "{server} does not accept the core gateway's own certificate",
+    "Check the dates and issuers of the certificate in the service's TLS settings (ward gateway \
+     --check --config FILE, on the core's host), and that the server trusts its authority.",
+);
 
 const ADD_SERVICE: &str = "\
     Add the service (ward service add {service} --protocol PROTOCOL --upstream \

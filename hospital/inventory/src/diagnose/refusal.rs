@@ -301,7 +301,10 @@ pub(super) fn explain(
     };
 
     let (why, advice) = match refused.reason() {
-        Some(reason) => (reasons::why(reason), reasons::advice(reason, &row.id, fill)),
+        Some(reason) => match reasons::own_certificate_refused(reason, &refused.detail) {
+            Some((why, advice)) => (why, advice.into()),
+            None => (reasons::why(reason), reasons::advice(reason, &row.id, fill)),
+        },
         None => (UNKNOWN.0, UNKNOWN.1.into()),
     };
     let advice = reverse::advice(row, refused).map_or(advice, Advice::from);

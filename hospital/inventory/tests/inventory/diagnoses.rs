@@ -85,6 +85,49 @@ fn every_reason_of_a_gateway_has_sentences_of_its_own() {
 }
 
 #[test]
+fn an_alert_about_a_certificate_concerns_that_of_the_gateway() {
+    use RefusalReason::{DeviceTls, UpstreamTls};
+    let alert = |name| format!("the handshake failed: TLS failed: received fatal alert: {name}");
+
+    for (reason, detail, own) in [
+        (DeviceTls, alert("CertificateExpired"), Some("edge")),
+        (DeviceTls, alert("UnknownCA"), Some("edge")),
+        (UpstreamTls, alert("BadCertificate"), Some("core")),
+        (DeviceTls, alert("ProtocolVersion"), None),
+        (DeviceTls, "invalid peer certificate: Expired".into(), None),
+    ] {
+        let mut event = refusal(1, "ct-2", reason);
+        event.refused.as_mut().unwrap().detail = detail;
+        let found = refused(&[event]);
+
+        let expected = own.map_or("handshake with it failed".to_owned(), |role| {
+            format!("does not accept the {role} gateway's own certificate")
+        });
+        assert!(found.why.contains(&expected), "{found:?}");
+        let blames_device = found.advice.to_string().contains("Check its certificate");
+        assert_eq!(blames_device, own.is_none(), "{found:?}");
+    }
+}
+
+#[test]
+fn an_answer_that_is_not_reported_is_first_awaited() {
+    let mut site = site();
+    site.observed.devices[0].conversations[0].answers = None;
+
+    let found = diagnose(&site, &[]);
+    assert!(
+        found.why.contains("may not have reported the answer yet"),
+        "{found:?}"
+    );
+    assert!(
+        found
+            .advice
+            .to_string()
+            .starts_with("Ask again in a few seconds")
+    );
+}
+
+#[test]
 fn a_refusal_of_a_core_has_its_detail_and_is_counted_once() {
     let mut events = [1, 2].map(|id| refusal(id, "ct-2", RefusalReason::UpstreamRefused));
     events[0].gateway = "core-1".into();
