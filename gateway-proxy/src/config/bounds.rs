@@ -24,7 +24,8 @@ pub struct Bounds {
     written: Vec<String>,
     networks: Vec<IpNet>,
     ports: Vec<RangeInclusive<u16>>,
-    allows_loopback: bool,
+    /// Whether `ward up` runs the gateway. Only then is loopback allowed.
+    is_one_machine: bool,
     /// Where processes of Ward listen.
     own: Vec<OwnAddress>,
     /// `[reverse_bounds]`; `None` where the gateway takes no reverse routes from the cluster.
@@ -111,7 +112,7 @@ impl Bounds {
             written: networks.to_vec(),
             networks: each(table, setting, networks, parse_network)?,
             ports: each(table, "ports", ports, parse_ports)?,
-            allows_loopback: false,
+            is_one_machine: false,
             own: Vec::new(),
             reverse: None,
         })
@@ -127,7 +128,7 @@ impl Bounds {
             written: networks.iter().map(ToString::to_string).collect(),
             networks: networks.into(),
             ports: vec![1..=u16::MAX],
-            allows_loopback: false,
+            is_one_machine: false,
             own: Vec::new(),
             reverse: None,
         };
@@ -136,13 +137,22 @@ impl Bounds {
     }
 
     /// The same on a host where Ward listens at these addresses.
-    pub(crate) fn on_host(mut self, own: Vec<OwnAddress>, allows_loopback: bool) -> Self {
+    pub(crate) fn on_host(mut self, own: Vec<OwnAddress>, is_one_machine: bool) -> Self {
         let reverse = self.reverse.take();
         Self {
-            reverse: reverse.map(|it| Box::new(it.on_host(own.clone(), allows_loopback))),
-            allows_loopback,
+            reverse: reverse.map(|it| Box::new(it.on_host(own.clone(), is_one_machine))),
+            is_one_machine,
             own,
             ..self
+        }
+    }
+
+    /// Where people change the routes that are not the cluster's. `ward up` rewrites gateway.toml.
+    pub(super) fn origin_of_file_routes(&self) -> &'static str {
+        if self.is_one_machine {
+            "`ward up --route`"
+        } else {
+            "gateway.toml"
         }
     }
 
@@ -222,7 +232,7 @@ impl Bounds {
             IpAddr::V6(ip) => (ip.is_unspecified(), ip.is_unicast_link_local(), false),
         };
         let kinds = [
-            (ip.is_loopback() && !self.allows_loopback, "a loopback"),
+            (ip.is_loopback() && !self.is_one_machine, "a loopback"),
             (is_unspecified, "an unspecified"),
             (is_link_local, "a link-local"),
             (ip.is_multicast(), "a multicast"),
@@ -355,9 +365,9 @@ mod tests {
             join: Some("kms.example:7102".into()),
         });
         own.push(OwnAddress::local_port(7200));
-        for allows_loopback in [false, true] {
-            let bounds = Bounds::unlimited().on_host(own.clone(), allows_loopback);
-            let loopback = (!allows_loopback).then_some("loopback");
+        for is_one_machine in [false, true] {
+            let bounds = Bounds::unlimited().on_host(own.clone(), is_one_machine);
+            let loopback = (!is_one_machine).then_some("loopback");
             for (address, expected) in [
                 ("127.8.0.1:80", loopback),
                 ("[::1]:80", loopback),

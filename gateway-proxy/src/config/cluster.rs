@@ -274,14 +274,21 @@ fn profile<P: Clone + Default>(
         return Ok(P::default());
     };
     profiles.get(name).cloned().ok_or_else(|| {
-        let under_up = if name == "tls" {
-            "; `ward up` has it with --tls-cert for routes, and with --server-ca for services"
-        } else {
-            ""
+        let table = format!("`[{kind}_profile.{name}]`");
+        if name != "tls" {
+            return Refusal::new(format!(
+                "gateway.toml has no {table}; write it there and reload, or name another profile"
+            ));
+        }
+
+        // Each start of `ward up` writes its gateway.toml anew.
+        let options = match kind {
+            "route" => "--tls-cert and --tls-key",
+            _ => "--server-ca or --server-cert",
         };
         Refusal::new(format!(
-            "gateway.toml has no `[{kind}_profile.{name}]`; write it there and reload, or name \
-             another profile{under_up}"
+            "the gateway has no {table}; under `ward up`, start that again with {options}. \
+             Otherwise write the table into gateway.toml and reload"
         ))
     })
 }

@@ -1,5 +1,7 @@
 //! The routes of the cluster and of `ward up --route`, in lists and in errors.
 
+use std::net::SocketAddr;
+
 use serde_json::json;
 
 use crate::harness::{Stack, free_address, wait_for};
@@ -63,6 +65,8 @@ fn routes_of_every_origin_are_listed_and_only_those_of_the_cluster_are_changed()
         }
     }
 
+    check_omitted_routes_are_counted(&stack);
+
     // A dry run binds nothing, and the host has no such address.
     let file = "device,listen,from,service\nmon-2,192.0.2.7:2575,any,lab\n";
     let planned = stack.ward_with(&["route", "import", "-", "--dry-run"], file.as_bytes());
@@ -73,6 +77,8 @@ fn routes_of_every_origin_are_listed_and_only_those_of_the_cluster_are_changed()
     );
     assert_prints(planned, &[]);
 
+    check_errors_name_the_options_of_up(&stack, given);
+
     stack.stop();
     let mut again = Stack::new(&["--forget-routes"]);
     std::os::unix::fs::symlink(stack.dir(), again.dir()).unwrap();
@@ -80,4 +86,39 @@ fn routes_of_every_origin_are_listed_and_only_those_of_the_cluster_are_changed()
     wait_for("the forgotten routes to leave the list", || {
         (column(&again, all, "origin") == ["cluster"]).then_some(())
     });
+}
+
+fn check_omitted_routes_are_counted(stack: &Stack) {
+    for (line, expected) in [
+        ("route list", "not listed: 2 more routes of"),
+        ("route list --output json", "add --all-routes"),
+        ("route list --protocol dicom", "1 more route of"),
+        ("route export", "left out of this file: 2 more routes"),
+    ] {
+        let output = run(stack, line);
+        let notes = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(notes.contains(expected), "{line}: {notes}");
+        assert!(!assert_prints(output, &[]).contains("more route"));
+    }
+    let notes = run(stack, "route list --service lab").stderr;
+    assert!(!String::from_utf8_lossy(&notes).contains("more route"));
+}
+
+/// A `--route` listens on `given`.
+fn check_errors_name_the_options_of_up(stack: &Stack, given: SocketAddr) {
+    for (options, expected) in [
+        (format!("mon-3 --listen {given}"), "in `ward up --route`"),
+        (
+            format!("mon-4 --listen {} --profile tls", free_address()),
+            "start that again with --tls-cert",
+        ),
+    ] {
+        let add = format!("route add {options} --service lab --from any --wait=60");
+        let output = run(stack, &add);
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(printed.contains(expected), "{printed}");
+    }
+    for device in ["mon-3", "mon-4"] {
+        run(stack, &format!("route remove {device} --yes"));
+    }
 }

@@ -164,16 +164,17 @@ impl<'a> EdgeMerge<'a> {
         if self.file_names.contains(&name(route)) {
             let device = &route.device;
             let service = &route.service;
+            let origin = self.bounds.origin_of_file_routes();
             return Err(Refusal::new(format!(
-                "both the cluster and a `[[route]]` of gateway.toml lead {device} to {service}; \
-                 remove one of them"
+                "both the cluster and a route of {origin} lead {device} to {service}; remove one \
+                 of them"
             )));
         }
         let Some((other, remedy)) = self.listener_conflict(route) else {
             return Ok(());
         };
         let place = if other < self.file_routes {
-            "gateway.toml"
+            self.bounds.origin_of_file_routes()
         } else {
             "the cluster"
         };

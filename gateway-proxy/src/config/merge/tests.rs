@@ -168,7 +168,7 @@ fn a_route_that_cannot_be_applied_says_why_and_stops_no_other() {
         (listen("10.20.0.4:2601"), "old-2 → lab in gateway.toml"),
         (
             route("old-1", 2576, "any"),
-            "both the cluster and a `[[route]]` of gateway.toml",
+            "both the cluster and a route of gateway.toml",
         ),
         (route("z", 2600, "any"), "old-1 → lab in gateway.toml"),
         (

@@ -1,6 +1,9 @@
 //! `ward route list` at a terminal and with --all-routes: the cluster's routes, and those of `ward
-//! up --route` and of gateway.toml.
+//! up --route` and of gateway.toml. Other lists and exports only say how many of those they lack.
 
+use std::time::Duration;
+
+use common::text::counted;
 use kms_client::Client;
 use serde::{Serialize, Serializer};
 
@@ -8,9 +11,9 @@ use super::list::{
     HEADING, ListArguments, Order, REVERSE_HEADING, ReverseView, RouteView, Stored, devices_in, is,
 };
 use crate::error::Failure;
-use crate::file_routes::{AllRoutesOption, FileRoute, Origin};
+use crate::file_routes::{AllRoutesOption, FileRoute, Origin, join};
 use crate::listing::{self, count_line};
-use crate::output::{Format, Output, print};
+use crate::output::{Format, Output, print, print_note};
 use crate::route_delivery::DeliveryView;
 use crate::text::Table;
 
@@ -55,6 +58,35 @@ pub(super) async fn list(
     print(format, &tables)?;
     stored.note_faults(arguments);
     Ok(())
+}
+
+/// Says how many routes a list of the cluster's routes has left out.
+pub(super) async fn note_unlisted(client: &Client, arguments: &ListArguments) {
+    if let Some(more) = count_in_files(client, arguments).await {
+        print_note(format_args!("not listed: {more}; add --all-routes"));
+    }
+}
+
+/// Says how many routes an export has left out.
+pub(super) async fn note_unexported(client: &Client, arguments: &ListArguments) {
+    if let Some(more) = count_in_files(client, arguments).await {
+        print_note(format_args!(
+            "left out of this file: {more}; see `ward route list --all-routes`"
+        ));
+    }
+}
+
+/// `None` if there are none, and after any failure: older nodes lack the call, and a policy may
+/// refuse it.
+async fn count_in_files(client: &Client, arguments: &ListArguments) -> Option<String> {
+    let selected = Box::pin(async {
+        let files = client.list_file_routes(arguments.device.as_deref()).await;
+        select(client, join(&files.ok()?), arguments).await.ok()
+    });
+    let routes = tokio::time::timeout(COUNT_TIMEOUT, selected).await.ok()??;
+
+    let count = counted(routes.len() as u64, "more route");
+    (!routes.is_empty()).then(|| format!("{count} of `ward up --route` or of a gateway.toml"))
 }
 
 async fn select(
@@ -181,3 +213,6 @@ fn table(heading: &[&str], routes: &[Listed<'_>]) -> String {
     }
     table.text()
 }
+
+/// A script has its answer already, and should not wait long for a note.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -86,7 +86,11 @@ pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), F
         RouteVerb::List { filter, all } if all.applies() => {
             all_origins::list(client, format, &filter, all).await
         }
-        RouteVerb::List { filter, .. } => list::list(client, format, &filter).await,
+        RouteVerb::List { filter, .. } => {
+            list::list(client, format, &filter).await?;
+            all_origins::note_unlisted(client, &filter).await;
+            Ok(())
+        }
         RouteVerb::Show(name) => list::show(client, format, &name).await,
         RouteVerb::Edit(arguments) => edit::edit(editor, arguments).await,
         RouteVerb::Remove(arguments) => edit::remove(editor, arguments).await,
@@ -94,6 +98,10 @@ pub(super) async fn run(global: &GlobalOptions, verb: RouteVerb) -> Result<(), F
             filter,
             learned,
             write,
-        } => list::export(client, &filter, learned, &write).await,
+        } => {
+            list::export(client, &filter, learned, &write).await?;
+            all_origins::note_unexported(client, &filter).await;
+            Ok(())
+        }
     }
 }
