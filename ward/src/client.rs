@@ -8,6 +8,7 @@ use collector_api::CollectorClient;
 use common::error_detail::ErrorDetail;
 use common::reason::Reason as KmsReason;
 use futures::future::LocalBoxFuture;
+use inventory::NoCollector;
 use kms_client::Client;
 use net::identity::IdentityDir;
 
@@ -158,7 +159,13 @@ fn no_cluster(dir: &Path) -> Failure {
 pub(crate) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, Failure> {
     let client = client(global)?;
     let Some(endpoint) = client.collector_endpoint().await? else {
-        let sentence = "no collector is registered: start one, and run `ward collector register`";
+        let why = NoCollector::of(&client);
+        let sentence = match why {
+            NoCollector::Unregistered => {
+                format!("{why}: start one, and run `ward collector register`")
+            }
+            NoCollector::Practice => why.to_string(),
+        };
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));
     };
     Ok(inventory::collector_client(&client, &endpoint)?)

@@ -6,7 +6,7 @@ use crate::output::{Format, print_note};
 
 /// Prints each notice to standard error. That no collector is registered is no news to a script.
 pub(crate) fn print_notices(notices: &[Notice], format: Format) {
-    let is_news = |notice: &&Notice| format == Format::Text || **notice != Notice::NoCollector;
+    let is_news = |notice: &&Notice| format == Format::Text || !notice.is_no_collector();
     for notice in notices.iter().filter(is_news) {
         print_plain(notice.to_string());
     }

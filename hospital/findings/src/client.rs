@@ -3,6 +3,7 @@
 use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use common::reason::Reason;
+use inventory::NoCollector;
 use inventory::limits::COLLECTOR_WAIT;
 use kms_client::Client;
 
@@ -20,8 +21,15 @@ impl Findings {
     /// `UNAVAILABLE` when none is registered.
     pub async fn connect(client: &Client) -> Result<Self, Error> {
         let endpoint = client.collector_endpoint().await?.ok_or_else(|| {
-            let message = "findings need a collector, and none is registered; `ward collector \
-                           register` names one";
+            let message = match NoCollector::of(client) {
+                NoCollector::Unregistered => {
+                    "findings need a collector, and none is registered; `ward collector register` \
+                     names one"
+                }
+                NoCollector::Practice => {
+                    "findings are not known: a practice cluster has no collector"
+                }
+            };
             Error::new(Reason::Unavailable, message)
         })?;
         let collector = inventory::collector_client(client, &endpoint)?;

@@ -19,7 +19,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::field::{DeviceDocument, Fields, standard_criticality};
-use crate::notice::Notice;
+use crate::notice::{NoCollector, Notice};
 use crate::profile::Profiles;
 use crate::route_verdict::{self, RouteVerdicts};
 
@@ -215,7 +215,9 @@ impl Declared {
             class.criticality = standard_criticality(&class.criticality).to_owned();
         }
         if registered == Some(false) {
-            declared.notices.push(Notice::NoCollector);
+            declared
+                .notices
+                .push(Notice::NoCollector(NoCollector::of(client)));
         }
         Ok(declared)
     }

@@ -83,7 +83,7 @@ pub use gateway_row::GatewayRow;
 pub use impact::Impact;
 pub use join::history_start_ms;
 pub use kms_client::documents::Class;
-pub use notice::Notice;
+pub use notice::{NoCollector, Notice};
 pub use observed::{Observed, collector_client, within};
 pub use port_mode::{PortMode, release_warning};
 pub use profile::{Profile, Profiles};

@@ -2,6 +2,7 @@
 
 use common::document::DocumentKind;
 use common::error::Error;
+use common::generation::Generation;
 use ward_proto::admin::v1 as admin;
 use ward_proto::v1;
 
@@ -48,14 +49,21 @@ impl Client {
         Ok(found.into_iter().find(|document| document.name == name))
     }
 
-    /// Returns where the collector is, or `None` if none is registered.
+    /// Returns where the collector is, or `None` if none is registered. A practice cluster has
+    /// none: the address in its backup is that of the real cluster's collector.
     ///
     /// # Errors
     ///
     /// As [`Client::list_documents`].
     pub async fn collector_endpoint(&self) -> Result<Option<CollectorEndpoint>, Error> {
         let found = self.document(DocumentKind::Collector, CollectorEndpoint::NAME);
-        found.await?.map(|document| document.json()).transpose()
+        let found = found.await?;
+
+        // Only after an answer is the generation known.
+        if self.generation() == Generation::PRACTICE {
+            return Ok(None);
+        }
+        found.map(|document| document.json()).transpose()
     }
 
     /// Writes a document in place of the one with this `revision`, which is 0 if there is none.

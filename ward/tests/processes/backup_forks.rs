@@ -108,6 +108,8 @@ fn a_practice_cluster_leaves_the_share_alone_and_cancels_a_destruction() {
     let ciphertext = with_lines(&site.real, &["encrypt", "--key", "k"], &["report"]).stdout;
     site.real
         .json(&["key", "destroy", "k", "--in", "7d", "--force"]);
+    let collector = crate::harness::free_address().to_string();
+    site.real.json(&["collector", "register", &collector]);
     until_saved(&site.real);
     site.real.stop(1);
     let before = site.files();
@@ -123,6 +125,7 @@ fn a_practice_cluster_leaves_the_share_alone_and_cancels_a_destruction() {
     );
     start(&mut host, PRACTICE_NODE);
     check_releases_nothing_in_a_folder(&host);
+    check_calls_no_collector(&host);
     assert_prints(
         host.ward(&["cluster", "status"]),
         &["is a practice cluster"],
@@ -334,6 +337,22 @@ fn the_check_passes_while_a_change_waits_for_the_next_increment() {
 
 /// The first node of a practice cluster.
 const PRACTICE_NODE: u64 = 900_001;
+
+fn check_calls_no_collector(practice: &Nodes) {
+    for command in [
+        ["device", "list"],
+        ["finding", "list"],
+        ["collector", "events"],
+    ] {
+        let output = practice.ward(&command);
+        let notes = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            notes.contains("a practice cluster has no collector"),
+            "{notes}"
+        );
+        assert_eq!(output.status.success(), command[0] == "device", "{notes}");
+    }
+}
 
 fn check_releases_nothing_in_a_folder(practice: &Nodes) {
     let folder = practice.text("archive");

@@ -319,7 +319,7 @@ impl Current {
     }
 
     fn set_declared(&mut self, client: &Client, mut declared: Declared) {
-        if declared.collector.is_none() && !declared.notices.contains(&Notice::NoCollector) {
+        if declared.collector.is_none() && !declared.notices.iter().any(Notice::is_no_collector) {
             // Its address could not be read this time.
             declared.collector.clone_from(&self.declared.collector);
         }

@@ -94,9 +94,8 @@ async fn read<T>(
 
 fn connect(client: &Client, declared: &Declared, observed: &Observed) -> Known<CollectorClient> {
     let Some(endpoint) = &declared.collector else {
-        return Err(unknown(
-            "no collector is known; `ward collector register` names one",
-        ));
+        let advice = inventory::NoCollector::of(client).advice();
+        return Err(unknown(format!("no collector is known{advice}")));
     };
     if observed.now_ms.is_none() || !observed.notices.is_empty() {
         return Err(unknown(

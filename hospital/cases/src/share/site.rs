@@ -32,7 +32,7 @@ impl Site {
     pub async fn load(client: &Client) -> Result<Self, Error> {
         let (declared, observed) = Snapshot::load_halves(client).await?;
         let snapshot = Snapshot::join(&declared, &observed);
-        let is_failure = |notice: &&Notice| **notice != Notice::NoCollector;
+        let is_failure = |notice: &&Notice| !notice.is_no_collector();
         if let Some(notice) = snapshot.notices.iter().find(is_failure) {
             let message = format!("this needs the whole inventory; repeat it later ({notice})");
             return Err(Error::new(Reason::Unavailable, message));

@@ -23,7 +23,8 @@ pub(super) async fn count(
     period: Range<u64>,
 ) -> Vec<(Cause, usize)> {
     if matches!(client.collector_endpoint().await, Ok(None)) {
-        print_note(format_args!("{UNSEEN}: no collector is registered"));
+        let why = inventory::NoCollector::of(client);
+        print_note(format_args!("{UNSEEN}: {why}"));
         return Vec::new();
     }
 

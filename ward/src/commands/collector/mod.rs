@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use collector::{Config, Registration};
+use inventory::NoCollector;
 use kms_client::model::CollectorEndpoint;
 
 use self::backup::BackupArguments;
@@ -104,8 +105,13 @@ fn serve(arguments: &ServeArguments, warnings: &[String]) -> Result<(), Failure>
 
 async fn register(global: &GlobalOptions, arguments: RegisterArguments) -> Result<(), Failure> {
     let RegisterArguments { address, id, audit } = arguments;
-    let registration =
-        collector::register(&client(global)?, CollectorEndpoint { id, address }, audit).await?;
+    let client = client(global)?;
+    let endpoint = CollectorEndpoint { id, address };
+    let registration = collector::register(&client, endpoint, audit).await?;
+
+    if let why @ NoCollector::Practice = NoCollector::of(&client) {
+        crate::output::print_note(format_args!("warning: no command will call it: {why}"));
+    }
     print(global.format(), &registration)
 }
 

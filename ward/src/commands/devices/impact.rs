@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use common::text::first_of;
-use inventory::{Impact, Notice};
+use inventory::Impact;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
@@ -29,7 +29,7 @@ pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrd
         return false;
     };
     for notice in notices {
-        if notice != Notice::NoCollector {
+        if !notice.is_no_collector() {
             dialog.show(visible_value(&notice.to_string()));
         }
     }
