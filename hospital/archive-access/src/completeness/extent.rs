@@ -72,12 +72,26 @@ impl UnreadArchives {
             Some(begun_ms) if begun_ms <= start_ms => return,
             Some(begun_ms) => format!(
                 "nothing is archived before {}",
-                rfc3339_or_unknown(begun_ms)
+                rfc3339_or_unknown(earliest_ms(archives, begun_ms))
             ),
             None => "nothing is archived yet".to_owned(),
         };
         self.add(Cause::BeforeArchive, sentence);
     }
+}
+
+/// The time of the earliest object, if that is before `begun_ms`, when the first segment was begun.
+/// An object has the time of its first byte, and its segment may be begun only to write it.
+fn earliest_ms(archives: &[Archive], begun_ms: u64) -> u64 {
+    let mut earlier = Query::default();
+    earlier.period = Some(0..begun_ms);
+
+    let lists = archives
+        .iter()
+        .filter_map(|it| it.query(earlier.clone()).ok());
+    let objects = lists.flat_map(|objects| objects.map_while(Result::ok));
+    let times = objects.filter_map(|object| parse_rfc3339(&object.time));
+    times.fold(begun_ms, u64::min)
 }
 
 /// A phrase if an export has selected less than the reader does. A period without an end reaches

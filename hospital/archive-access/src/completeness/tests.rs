@@ -281,6 +281,23 @@ fn a_period_begins_before_the_archives_only_if_it_does_before_each() {
 }
 
 #[test]
+fn an_archive_begins_with_an_object_that_is_older_than_its_segment() {
+    let archive = released();
+    let objects = archive.query(Query::default()).unwrap();
+    let first = objects.map(|it| it.unwrap().time).min().unwrap();
+    let begun_ms = archive.stats().unwrap().held.from_ms.unwrap();
+    assert!(common::time::parse_rfc3339(&first).unwrap() < begun_ms);
+
+    let mut query = Query::default();
+    query.period = Some(1..u64::MAX);
+    let sentence = outside(&[archive.dir().unwrap()], &query);
+    assert!(
+        sentence.ends_with(&format!("nothing is archived before {first}")),
+        "{sentence}"
+    );
+}
+
+#[test]
 fn a_mistyped_device_makes_a_statement_incomplete() {
     let selection = select(released(), Some("no-such-device"));
     let statement = Statement::read(&selection, &UnreadArchives::default()).unwrap();
