@@ -99,6 +99,7 @@ fn the_sender_fails_unless_the_answer_accepts_its_message() {
         ("MSA|AE|ID", "CHECK_FAILED", "answered AE"),
         ("MSA|AA|other", "CHECK_FAILED", "does not name this message"),
         ("PID|1", "CHECK_FAILED", "no HL7 acknowledgement"),
+        ("unframed", "CHECK_FAILED", "without complete MLLP framing"),
         ("close", "UNAVAILABLE", "closed the connection"),
         ("reset", "UNAVAILABLE", "reset the connection"),
         ("silent", "DEADLINE", "did not answer within 1 s"),
@@ -126,6 +127,10 @@ fn send_to(answer: &'static str) -> Output {
         assert!(fields[10] == "T" && message.contains("|TEST-1||TEST^PATIENT"));
         if answer == "silent" {
             read_mllp(&mut stream);
+        } else if answer == "unframed" {
+            stream
+                .write_all(b"MSH|^~\\&|||||2027||ACK|1|T|2.5\rMSA|AA|1\r")
+                .unwrap();
         } else if answer != "close" {
             let segment = answer.replace("|ID", &format!("|{}", fields[9]));
             let text = format!("MSH|^~\\&|||||2027||ACK|1|T|2.5\r{segment}\r");

@@ -5,14 +5,15 @@ use std::io;
 use std::time::Duration;
 
 use net::address::HostPort;
-use rustls_pki_types::ServerName;
+use rustls::{AlertDescription, CertificateError};
+use rustls_pki_types::{ServerName, UnixTime};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::error::ReplayError;
+use super::error::{DateProblem, ReplayError};
 
 /// Where a replay goes.
 pub struct Receiver {
@@ -37,6 +38,8 @@ pub struct Connection {
     /// Whether the receiver has closed it, without a reset.
     pub(super) is_closed: bool,
     pub(super) is_reset: bool,
+    /// Whether the sender has a client certificate for TLS.
+    has_certificate: bool,
 }
 
 trait Stream: AsyncRead + AsyncWrite + Unpin {}
@@ -57,7 +60,10 @@ impl Receiver {
             Some(tls) => Box::new(Box::pin(tls.handshake(tcp, self.timeout)).await?),
             None => Box::new(tcp),
         };
-        Ok(Connection::new(stream, self.timeout))
+        Ok(Connection {
+            has_certificate: self.tls.as_ref().is_some_and(TlsClient::has_certificate),
+            ..Connection::new(stream, self.timeout)
+        })
     }
 }
 
@@ -68,16 +74,72 @@ impl TlsClient {
         wait: Duration,
     ) -> Result<TlsStream<TcpStream>, ReplayError> {
         let stream = timeout(wait, self.connector.connect(self.name.clone(), tcp)).await;
-        stream.map_err(io::Error::from).flatten().map_err(|error| {
-            match error.get_ref().and_then(|it| it.downcast_ref()) {
-                Some(rustls::Error::InvalidCertificate(_)) => {
-                    ReplayError::ForeignCertificate(error)
-                }
-                Some(rustls::Error::AlertReceived(_)) => ReplayError::TlsAlert(error),
-                Some(_) | None => ReplayError::NoTls(error),
-            }
-        })
+        let stream = stream.map_err(io::Error::from).flatten();
+        stream.map_err(|error| handshake_error(error, self.has_certificate()))
     }
+
+    fn has_certificate(&self) -> bool {
+        self.connector
+            .config()
+            .client_auth_cert_resolver
+            .has_certs()
+    }
+}
+
+fn handshake_error(error: io::Error, has_certificate: bool) -> ReplayError {
+    match tls_error(&error) {
+        Some(rustls::Error::InvalidCertificate(problem)) => match date_problem(problem) {
+            Some(dates) => ReplayError::CertificateDates(dates),
+            None => ReplayError::ForeignCertificate(error),
+        },
+        Some(_) if has_certificate && refuses_certificate(&error) => {
+            ReplayError::OwnCertificateRefused(error)
+        }
+        Some(rustls::Error::AlertReceived(_)) => ReplayError::TlsAlert(error),
+        Some(_) | None => ReplayError::NoTls(error),
+    }
+}
+
+fn date_problem(problem: &CertificateError) -> Option<DateProblem> {
+    let in_ms = |time: &UnixTime| time.as_secs().saturating_mul(1000);
+    match problem {
+        CertificateError::Expired => Some(DateProblem::Expired),
+        CertificateError::NotValidYet => Some(DateProblem::NotValidYet),
+        CertificateError::ExpiredContext { not_after, .. } => {
+            Some(DateProblem::ExpiredAt(in_ms(not_after)))
+        }
+        CertificateError::NotValidYetContext { not_before, .. } => {
+            Some(DateProblem::NotValidBefore(in_ms(not_before)))
+        }
+        _ => None,
+    }
+}
+
+/// In TLS 1.3 the receiver refuses a certificate after the sender's handshake has ended.
+fn read_error(error: io::Error, has_certificate: bool) -> ReplayError {
+    if has_certificate && refuses_certificate(&error) {
+        ReplayError::OwnCertificateRefused(error)
+    } else {
+        ReplayError::Lost(error)
+    }
+}
+
+fn refuses_certificate(error: &io::Error) -> bool {
+    matches!(
+        tls_error(error),
+        Some(rustls::Error::AlertReceived(
+            AlertDescription::BadCertificate
+                | AlertDescription::UnsupportedCertificate
+                | AlertDescription::CertificateRevoked
+                | AlertDescription::CertificateExpired
+                | AlertDescription::CertificateUnknown
+                | AlertDescription::UnknownCA
+        ))
+    )
+}
+
+fn tls_error(error: &io::Error) -> Option<&rustls::Error> {
+    error.get_ref()?.downcast_ref()
 }
 
 impl Connection {
@@ -94,6 +156,7 @@ impl Connection {
             received: Vec::new(),
             is_closed: false,
             is_reset: false,
+            has_certificate: false,
         }
     }
 
@@ -135,7 +198,7 @@ impl Connection {
             self.is_closed = match read {
                 // Many servers end TLS without their last alert.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => true,
-                read => read.map_err(ReplayError::Lost)? == 0,
+                read => read.map_err(|error| read_error(error, self.has_certificate))? == 0,
             };
             if self.is_closed {
                 return Err(ReplayError::Closed);
@@ -162,3 +225,39 @@ const CHUNK_BYTES: usize = 64 * 1024;
 
 /// The longest answer; that to a query may have many results.
 const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failure(error: impl Into<rustls::Error>) -> io::Error {
+        io::Error::new(io::ErrorKind::InvalidData, error.into())
+    }
+
+    #[test]
+    fn the_dates_of_a_certificate_are_named_without_advising_an_authority() {
+        let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+        let expired = CertificateError::ExpiredContext {
+            time: at(100_000),
+            not_after: at(86_400),
+        };
+
+        let text = handshake_error(failure(expired), false).to_string();
+        assert!(
+            text.contains("expired at 1970-01-02") && !text.contains("--ca"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn only_a_certificate_that_was_given_can_be_refused() {
+        for explain in [handshake_error, read_error] {
+            for has_certificate in [false, true] {
+                let alert = failure(rustls::Error::AlertReceived(AlertDescription::UnknownCA));
+                let error = explain(alert, has_certificate);
+                let is_refused = matches!(error, ReplayError::OwnCertificateRefused(_));
+                assert_eq!(is_refused, has_certificate, "{error}");
+            }
+        }
+    }
+}

@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use common::reason::Reason;
+use common::time::rfc3339_or_unknown;
 use net::address::HostPort;
 
 #[derive(Debug)]
@@ -30,8 +31,15 @@ pub enum ReplayError {
          certificate with --server-name"
     )]
     ForeignCertificate(io::Error),
+    #[error("no TLS with the receiver: its certificate {0}; renew it, or set this host's clock")]
+    CertificateDates(DateProblem),
     #[error("no TLS with the receiver: {0}; it may need --cert")]
     TlsAlert(io::Error),
+    #[error(
+        "the receiver does not accept the certificate of --cert ({0}): check its dates and issuers, \
+         and that the receiver trusts its authority"
+    )]
+    OwnCertificateRefused(io::Error),
     #[error("no TLS with the receiver: {0}; one without TLS needs --plaintext")]
     NoTls(io::Error),
     #[error("the connection to the receiver was lost: {0}")]
@@ -65,16 +73,32 @@ pub enum ReplayError {
     Aborted,
 }
 
+/// How a certificate's dates exclude the present. Times are in ms since 1970.
+#[derive(Debug, thiserror::Error)]
+pub enum DateProblem {
+    #[error("expired at {}", rfc3339_or_unknown(*.0))]
+    ExpiredAt(u64),
+    #[error("is not valid before {}", rfc3339_or_unknown(*.0))]
+    NotValidBefore(u64),
+    #[error("has expired")]
+    Expired,
+    #[error("is not valid yet")]
+    NotValidYet,
+}
+
 impl ReplayError {
     /// The reason for programs; `None` where the receiver has answered, and not as it should.
     pub fn reason(&self) -> Option<Reason> {
         match self {
             Self::Unreadable(error) => Some(error.reason()),
             Self::PartlyAnswered { cause, .. } => cause.reason(),
-            Self::ForeignCertificate(_) => Some(Reason::CertificateForeign),
+            Self::ForeignCertificate(_) | Self::CertificateDates(_) => {
+                Some(Reason::CertificateForeign)
+            }
             Self::TimedOut(_) => Some(Reason::Deadline),
             Self::Connect { .. }
             | Self::TlsAlert(_)
+            | Self::OwnCertificateRefused(_)
             | Self::NoTls(_)
             | Self::Lost(_)
             | Self::Closed => Some(Reason::Unavailable),

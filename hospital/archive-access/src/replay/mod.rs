@@ -15,7 +15,7 @@ mod plan;
 mod sender;
 
 pub use self::connection::{Connection, Receiver, TlsClient};
-pub use self::error::{ReplayError, SendError};
+pub use self::error::{DateProblem, ReplayError, SendError};
 pub use self::options::{Options, Part};
 pub use self::outcome::{Omission, Outcome};
 pub use self::plan::{Counts, Plan, Summary};

@@ -45,7 +45,7 @@ pub(super) async fn run(format: Format, arguments: &SendArguments) -> Result<(),
     let receiver = arguments.receiver()?;
     let control_id = values::new_control_id()?;
     let answer = Box::pin(exchange(&receiver, &message(&control_id))).await;
-    let answer = answer.map_err(|error| explain(&error, &receiver))?;
+    let answer = answer.map_err(|error| explain(&error, &receiver, arguments))?;
 
     let is_own = answer.control_id == control_id.as_bytes();
     let view = SentView {
@@ -109,7 +109,7 @@ async fn exchange(receiver: &Receiver, message: &[u8]) -> Result<Answer, ReplayE
     let answer = tokio::time::timeout(receiver.timeout, receive_answer(&mut connection)).await;
     let answer = answer.unwrap_or(Err(ReplayError::TimedOut(receiver.timeout)));
     if answer.is_err() && connection.has_unread_text() {
-        return Err(NO_ACKNOWLEDGEMENT);
+        return Err(NO_FRAME);
     }
     let answer = answer?;
 
@@ -134,9 +134,10 @@ async fn receive_answer(connection: &mut Connection) -> Result<Answer, ReplayErr
 }
 
 /// A replay's own sentences name its options.
-fn explain(error: &ReplayError, receiver: &Receiver) -> Failure {
+fn explain(error: &ReplayError, receiver: &Receiver, arguments: &SendArguments) -> Failure {
     let address = &receiver.address;
     let tls_advice = match receiver.tls {
+        Some(_) if arguments.cert.is_some() => "The listener may also have refused --cert",
         Some(_) => "If the listener requires a client certificate, add --cert and --key",
         None => "If the listener expects TLS, add --ca",
     };
@@ -165,7 +166,9 @@ fn explain(error: &ReplayError, receiver: &Receiver) -> Failure {
             wait.as_secs()
         ),
         ReplayError::ForeignCertificate(_)
+        | ReplayError::CertificateDates(_)
         | ReplayError::TlsAlert(_)
+        | ReplayError::OwnCertificateRefused(_)
         | ReplayError::Unexpected(_)
         | ReplayError::Unreadable(_)
         | ReplayError::PartlyAnswered { .. }
@@ -212,6 +215,11 @@ impl Output for SentView {
 }
 
 const NO_ACKNOWLEDGEMENT: ReplayError = ReplayError::Unexpected("no HL7 acknowledgement");
+
+const NO_FRAME: ReplayError = ReplayError::Unexpected(
+    "no HL7 acknowledgement, but text without complete MLLP framing (0x0B before it, 0x1C 0x0D \
+     after it)",
+);
 
 const LISTENERS: &str = "Check the address: `ward route list` shows where routes listen";
 
