@@ -4,13 +4,19 @@
 pub(super) const COMMANDS: &[(&str, &str, &str)] = &[
     (
         "",
-        "user users operator operators people role roles app apps whoami",
+        "user users operators people role roles app apps whoami",
         IDENTITIES,
     ),
     (
         "",
         "cert certs certificate certificates identities",
         IDENTITIES,
+    ),
+    ("", "member members raft peers", STATUS),
+    (
+        "",
+        "operator",
+        "`ward cluster status` shows the nodes and their leader, `ward identity list` the operators",
     ),
     ("", "search find grep query message messages", SEARCH),
     (
@@ -143,7 +149,8 @@ pub(super) const COMMANDS: &[(&str, &str, &str)] = &[
     (
         "device",
         "enable unblock",
-        "`ward device show ID` shows the order that contains it",
+        "`ward device show ID` shows the order that contains it, and `ward device release --help` \
+         how to end that",
     ),
     ("device", "log logs history messages", SEARCH),
     (

@@ -58,8 +58,8 @@ pub(crate) struct UpArguments {
     /// the edge connects to DEVICE_ADDRESS. May be repeated.
     #[arg(long, value_name = "ROUTE")]
     pub(crate) reverse_route: Vec<Route>,
-    /// Forget what --route and --reverse-route gave at an earlier start; a start without any of the
-    /// three goes on with it. What `ward route add` gave stays.
+    /// Forget the routes that --route and --reverse-route gave at an earlier start. Otherwise a
+    /// start that gives no route uses those again. Routes of `ward route add` stay.
     #[arg(long, conflicts_with_all = ["route", "reverse_route"])]
     pub(crate) forget_routes: bool,
     /// Allow LISTEN to be every address of this machine (0.0.0.0, [::]); refused otherwise, since
@@ -68,7 +68,8 @@ pub(crate) struct UpArguments {
     pub(crate) any_address: bool,
     #[command(flatten)]
     pub(crate) tls: TlsArguments,
-    /// Whether the core archives an encrypted copy of what it forwards.
+    /// Whether the core archives an encrypted copy of what it forwards. A later start does not
+    /// remember this. A run with `off` becomes a gap in an existing archive.
     #[arg(long, value_name = "on|off", value_enum, default_value = "on")]
     pub(crate) archive: ArchiveMode,
     /// Whether a collector runs, which stores what the gateways observe of devices.

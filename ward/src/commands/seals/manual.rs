@@ -47,7 +47,12 @@ struct ManualSealView {
 impl Output for ManualSealView {
     fn text(&self) -> String {
         let Some(cut_off) = &self.cut_off else {
-            return "the cluster is not sealed by hand: keys can be used\n".to_owned();
+            // A pipe keeps the released sentence.
+            let state = match crate::screen::get() {
+                Some(_) => "is now unsealed",
+                None => "is not sealed by hand",
+            };
+            return format!("the cluster {state}: keys can be used\n");
         };
 
         format!(
