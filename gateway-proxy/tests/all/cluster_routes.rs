@@ -114,7 +114,7 @@ fn saved_routes_are_served_through_upgrades_and_reloads_until_the_bounds_exclude
     let (_, sentence) = site.refusal("edge", &site.reloading("edge"));
     for place in [
         "the cluster's route mon-1 → lab",
-        "route mon-2 → lab in gateway.toml",
+        "route mon-2 → lab in `ward up --route`",
     ] {
         assert!(sentence.contains(place), "{sentence}");
     }
