@@ -81,6 +81,9 @@ fn lacks<'a>(output: &Output, step: &'a Step) -> Option<&'a str> {
     let printed = [&output.stdout[..], &output.stderr].concat();
     let printed = String::from_utf8_lossy(&printed);
 
+    // A pipe gets the whole name of an identity.
+    let printed = printed.replace("spiffe://ward.local/operator/", "operator:");
+
     let varies = |line: &str| {
         ["2027", "TEST-A", " ago"]
             .iter()
