@@ -100,6 +100,10 @@ fn handshake_error(error: io::Error, has_certificate: bool) -> ReplayError {
     }
 }
 
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others are not about dates"
+)]
 fn date_problem(problem: &CertificateError) -> Option<DateProblem> {
     let in_ms = |time: &UnixTime| time.as_secs().saturating_mul(1000);
     match problem {
