@@ -60,10 +60,17 @@ pub const HL7_HARDWARE_PREFIX: &str = "hl7.hardware_prefix";
 /// A MAC address in any common notation as facts have it: in lower case, with colons.
 #[must_use]
 pub fn normal_mac(text: &str) -> Option<String> {
-    let digits = text
-        .trim()
-        .replace([':', '-', '.', ' '], "")
-        .to_ascii_lowercase();
+    let text = text.trim().to_ascii_lowercase();
+
+    // The `arp` of macOS and Solaris leaves out leading zeros.
+    let octets = Vec::from_iter(text.split(':'));
+    let has_six_octets = octets.len() == 6 && octets.iter().all(|it| matches!(it.len(), 1 | 2));
+    let digits: String = if has_six_octets {
+        octets.iter().map(|octet| format!("{octet:0>2}")).collect()
+    } else {
+        text.replace([':', '-', '.', ' '], "")
+    };
+
     let is_mac = digits.len() == 12 && digits.bytes().all(|it| it.is_ascii_hexdigit());
     is_mac.then(|| [0, 2, 4, 6, 8, 10].map(|at| &digits[at..at + 2]).join(":"))
 }
