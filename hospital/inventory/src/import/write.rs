@@ -59,13 +59,23 @@ async fn attempt(
 ) -> Option<Error> {
     let error = match stopped.get() {
         Some(reason) => Error::new(*reason, "not tried after an earlier failure"),
-        None => Box::pin(write(client, declared, device, row)).await.err()?,
+        None => as_undecided(Box::pin(write(client, declared, device, row)).await.err()?),
     };
     if !OF_ONE_ROW.contains(&error.reason()) {
         stopped.get_or_init(|| error.reason());
     }
     (row.outcome, row.problem) = (Outcome::Failed, error.message().to_owned());
     Some(error)
+}
+
+/// A write without an answer may take effect.
+fn as_undecided(error: Error) -> Error {
+    if !error.reason().may_pass() {
+        return error;
+    }
+
+    let message = format!("{}; it may be stored all the same", error.message());
+    Error::new(error.reason(), message)
 }
 
 async fn write(
