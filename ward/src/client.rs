@@ -171,8 +171,8 @@ pub(crate) async fn connect(global: &GlobalOptions) -> Result<CollectorClient, F
     Ok(inventory::collector_client(&client, &endpoint)?)
 }
 
-const NO_QUORUM_ADVICE: &str =
-    "if no quorum of nodes can come back, follow \"The majority is lost\" in the manual";
+const NO_QUORUM_ADVICE: &str = "if all nodes run, their hosts may be overloaded; if no quorum of \
+                                nodes can come back, follow \"The majority is lost\" in the manual";
 
 const FOREIGN_LOGIN_ADVICE: &str = "a login needs no token: if the authority was replaced, run \
                                     `ward login --ca-sha256 HEX` instead, with the hash that an \

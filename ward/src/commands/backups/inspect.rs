@@ -161,6 +161,10 @@ impl FileView {
     /// Who has signed it. Without an identity the reader has to compare the hash.
     pub(super) fn signer(&self, same_cluster: Option<bool>) -> String {
         match same_cluster {
+            // People copy the hash into their safe. A pipe has it in JSON.
+            Some(true) if crate::screen::get().is_some() => {
+                format!("signed by the cluster, with ca sha256 {}", self.ca_sha256)
+            }
             Some(true) => "signed by the cluster".to_owned(),
             Some(false) => "signed by another cluster".to_owned(),
             None => format!(
