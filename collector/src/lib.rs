@@ -47,6 +47,7 @@ mod limits;
 mod model;
 mod ports;
 mod process;
+mod radius_hosts;
 mod server;
 mod siem;
 mod silent;

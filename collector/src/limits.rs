@@ -171,6 +171,11 @@ pub(crate) const PORT_REPORT_BYTES_MAX: usize = 128 << 10;
 /// A box reports its port every 10 s.
 pub(crate) const PORT_REPORT_AGE_MAX: Duration = Duration::from_secs(30);
 
+/// RADIUS hosts whose last report is remembered. They report and are forgotten as firewalls are.
+pub(crate) const RADIUS_HOSTS_MAX: usize = 16;
+/// One such report, without its sessions.
+pub(crate) const RADIUS_HOST_BYTES_MAX: usize = 2 << 20;
+
 /// Firewalls whose last report is remembered.
 pub(crate) const FIREWALLS_MAX: usize = 256;
 /// One such report.

@@ -31,6 +31,16 @@ declare namespace documents {
     epoch: number;
     included: string[];
   }
+  interface RadiusSettings {
+    segments: Record<string, number>;
+    quarantine_vlan: number;
+    hosts: string[];
+  }
+  interface VlanEntry {
+    device: string;
+    vlan: number;
+    segment: string;
+  }
   interface SegmentEntry {
     number: number;
     direction: string;

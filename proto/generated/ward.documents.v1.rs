@@ -33,7 +33,7 @@ pub struct Segment {
     /// Such as `10.20.0.0/24`. No other segment has one of their addresses.
     #[prost(string, repeated, tag = "1")]
     pub networks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// Its VLAN's number, or 0. It only describes the segment.
+    /// Its VLAN's number, or 0. Switches get it only through `RadiusSettings`.
     #[prost(uint32, tag = "2")]
     pub vlan: u32,
     /// The IP addresses of its devices' edge gateways, inside or outside of its networks.
@@ -106,6 +106,41 @@ pub struct OrderAddresses {
     /// The other devices that a person has named, so that their addresses are not spared.
     #[prost(string, repeated, tag = "5")]
     pub included: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// What RADIUS servers are to answer: the document `default` of the kind `radius`. It is no part of
+/// a segment, since an older tool would drop it there.
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RadiusSettings {
+    /// The segments that assign a VLAN, each with the number that a person has confirmed.
+    #[prost(btree_map = "string, uint32", tag = "1")]
+    pub segments: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        u32,
+    >,
+    /// The VLAN of isolated and revoked devices; 0 for none.
+    #[prost(uint32, tag = "2")]
+    pub quarantine_vlan: u32,
+    /// The applications that follow on RADIUS hosts. One that does not report is missed.
+    #[prost(string, repeated, tag = "3")]
+    pub hosts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// The VLAN of a MAC address, whatever routes and segments say: a document of the kind `vlan`, named
+/// by the twelve digits of the address.
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VlanEntry {
+    /// It applies until this device is retired.
+    #[prost(string, tag = "1")]
+    pub device: ::prost::alloc::string::String,
+    /// 0 leaves the VLAN to the hospital's own rules.
+    #[prost(uint32, tag = "2")]
+    pub vlan: u32,
+    /// The segment that the VLAN is from, or empty.
+    #[prost(string, tag = "3")]
+    pub segment: ::prost::alloc::string::String,
 }
 /// Connections that a segment permits.
 #[derive(serde::Serialize, serde::Deserialize)]

@@ -5376,8 +5376,8 @@ pub struct GetClusterStatusResponse {
     /// Only for `with_security`, and for operators and nodes; absent from nodes before 0.4.0.
     #[prost(message, optional, tag = "20")]
     pub route_counts: ::core::option::Option<RouteCounts>,
-    /// Whether a network segment is enforced. Sent as `route_counts` is; also absent if the node
-    /// cannot read the segments.
+    /// Whether a network segment is enforced, or a RADIUS host is registered. Sent as `route_counts`
+    /// is; also absent if the node cannot read their documents.
     #[prost(bool, optional, tag = "21")]
     pub has_enforced_segments: ::core::option::Option<bool>,
     /// The offline allowance of devices without one of their own, in seconds; 4 294 967 295 for no

@@ -46,6 +46,7 @@
 //! * `ward cluster revoke-gateway` and `confirm-gateway-off`: `gateway_revocation.rs`
 //! * Which audit logs a command reads: `audit_logs.rs`
 //! * A router that follows the segments: `commands/segments/follow.rs`
+//! * A RADIUS host that follows the VLANs: `radius/`
 //! * Importing scans and sensors' logs: `sightings/`; following a log: `sightings/follow.rs`
 //! * The agent's options and token file: `commands/agent/`
 //! * The demo: `demo/`
@@ -101,6 +102,7 @@ mod plain_text_end;
 pub(crate) mod ports;
 mod progress;
 mod protected_key;
+mod radius;
 mod receiver_tls;
 mod report;
 mod report_file;

@@ -7,7 +7,7 @@ use common::error::Error;
 use common::reason::Reason;
 use findings::Decisions;
 use findings::assignment::Assignments;
-use findings::evaluation::Controls;
+use findings::evaluation::{Controls, Vlans};
 use findings::patch::Patches;
 use firmware::Approved;
 use inventory::documents::load;
@@ -114,11 +114,18 @@ impl Declarations {
             firmware: self.optional(client, "firmware", firmware)?,
             secrets: self.optional(client, "the ages of passwords", secrets)?,
             has_device_documents: documents.is_some(),
+            vlans: None,
         };
         let (documents, unreadable) = documents.unwrap_or_default();
         let named = documents.into_iter().map(|it| (it.name, it.stored));
         self.declared.documents = named.collect();
         self.unreadable += unreadable;
+
+        // The same policy permits both, and one warning is enough.
+        if self.controls.segments.is_some() {
+            let vlans = Box::pin(Vlans::load(client, &self.declared)).await;
+            self.controls.vlans = self.optional(client, "VLANs", vlans)?;
+        }
         Ok(())
     }
 

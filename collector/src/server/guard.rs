@@ -38,6 +38,14 @@ const ACTIONS: &[(&str, CollectorAction)] = &[
         CollectorAction::ImportObservations,
     ),
     (
+        "DiscoveryService/ReportRadius",
+        CollectorAction::ImportObservations,
+    ),
+    (
+        "DiscoveryService/ListSwitchSessions",
+        CollectorAction::ReadObservations,
+    ),
+    (
         "DiscoveryService/ImportSightings",
         CollectorAction::ImportObservations,
     ),

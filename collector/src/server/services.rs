@@ -1,5 +1,6 @@
 //! The handlers of all services. The guard has permitted each request.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use collector_api::v1::discovery_service_server::DiscoveryService;
@@ -10,6 +11,7 @@ use common::error::Error;
 use common::ids::GatewayId;
 use common::reason::Reason;
 use net::identity::Role;
+use segments::vlan::Mac;
 use tonic::{Request, Response, Status};
 
 use super::accept::Peer;
@@ -189,6 +191,43 @@ impl DiscoveryService for Api {
         let noted = self.0.firewalls.note(id, firewall, sys::clock::monotonic());
         noted.map_err(|error| to_status(&error))?;
         Ok(Response::new(v1::ReportFirewallResponse {}))
+    }
+
+    async fn report_radius(
+        &self,
+        request: Request<v1::ReportRadiusRequest>,
+    ) -> Answer<v1::ReportRadiusResponse> {
+        let peer = peer(&request)?;
+        // An edge gateway may import observations too, and could have the id of a RADIUS host.
+        if peer.id.role() != Role::App {
+            let message = "only an application reports as a RADIUS host";
+            return Err(to_status(&Error::new(Reason::Denied, message)));
+        }
+
+        let id = peer.id.id().to_owned();
+        let request = request.into_inner();
+        let now = (sys::clock::monotonic(), sys::clock::wall_ms());
+        self.answer(move |collector| collector.radius_hosts.note(id, request, now))
+            .await
+    }
+
+    async fn list_switch_sessions(
+        &self,
+        request: Request<v1::ListSwitchSessionsRequest>,
+    ) -> Answer<v1::ListSwitchSessionsResponse> {
+        let macs = request.into_inner().macs;
+        let macs = BTreeSet::from_iter(macs.iter().map(|text| Mac::parse(text)));
+
+        self.answer(move |collector| {
+            let (all, hosts) = collector.radius_hosts.sessions();
+            let requested = all.0.into_iter().filter_map(|(mac, session)| {
+                (macs.is_empty() || macs.contains(&Some(mac))).then_some(session)
+            });
+
+            let sessions = requested.collect();
+            Ok(v1::ListSwitchSessionsResponse { sessions, hosts })
+        })
+        .await
     }
 }
 

@@ -135,6 +135,7 @@ impl Collector {
     pub(crate) async fn follow_findings(self: &Arc<Self>) -> Infallible {
         let mut catalog = self.feeds.catalog();
         let mut event_id = 0;
+        let mut sessions_version = 0;
         let mut due = sys::clock::monotonic();
         let mut has_new_alert = false;
         loop {
@@ -148,6 +149,9 @@ impl Collector {
             let latest = (self.feeds.catalog(), latest.unwrap_or(0));
             let has_changed = !Arc::ptr_eq(&catalog, &latest.0) || event_id != latest.1;
             (catalog, event_id) = latest;
+            let former_version =
+                std::mem::replace(&mut sessions_version, self.radius_hosts.version());
+            let has_changed = has_changed || former_version != sessions_version;
             if was_read || has_changed || has_new_alert || began >= due {
                 due = began + EVALUATION_INTERVAL;
                 self.evaluate_findings(sys::clock::monotonic()).await;
@@ -352,6 +356,7 @@ impl Collector {
             is_refused_current: self.evaluator.refusals.is_current(),
             disks: &self.disks.latest(),
             hosts: &hosts,
+            sessions: &self.radius_hosts.sessions().0,
             controls: &declarations.controls,
             snapshot: &snapshot,
             catalog: &catalog,

@@ -35,6 +35,7 @@ use crate::firewalls::Firewalls;
 use crate::known;
 use crate::model::Observations;
 use crate::ports::Ports;
+use crate::radius_hosts::RadiusHosts;
 use crate::siem::Siem;
 use crate::store::Reader;
 use crate::vendors::Vendors;
@@ -51,6 +52,7 @@ pub(crate) struct Collector {
     pub(crate) feeds: Feeds,
     bounds: FeedBounds,
     pub(crate) firewalls: Firewalls,
+    pub(crate) radius_hosts: RadiusHosts,
     pub(crate) ports: Ports,
     pub(crate) edge_sources: EdgeSources,
     evaluator: Evaluator,
@@ -87,6 +89,7 @@ impl Collector {
             feeds: Feeds::load(&mut store.reader()?, config.store_bytes_max)?,
             bounds: config.bounds.clone(),
             firewalls: Firewalls::default(),
+            radius_hosts: RadiusHosts::default(),
             ports: Ports::default(),
             edge_sources: EdgeSources::default(),
             evaluator: Evaluator::new(store.load_findings()?)?,

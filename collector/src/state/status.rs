@@ -6,6 +6,7 @@ use common::released_text::health::STORE_LOST;
 use common::time::{DAY_MS, is_future};
 use metrics::gauge;
 use segments::firewall_warning;
+use segments::vlan::host_warning;
 
 use super::{Collector, locked};
 use crate::limits::{CLOCK_WRONG_MS, DELETION_WARNING_MS};
@@ -34,6 +35,8 @@ impl Collector {
         warnings.extend(failing.map(|it| format!("SIEM {}: {}.", it.name, it.error)));
         let firewalls = self.firewalls.list(sys::clock::monotonic(), now_ms);
         warnings.extend(firewalls.iter().filter_map(firewall_warning));
+        let radius_hosts = self.radius_hosts.list(sys::clock::monotonic(), now_ms);
+        warnings.extend(radius_hosts.iter().filter_map(host_warning));
 
         let observations = self.observations();
         let meta = &observations.meta;
@@ -61,6 +64,7 @@ impl Collector {
             loss_warning,
             siem,
             firewalls,
+            radius_hosts,
             disks: disks.iter().map(Into::into).collect(),
             reporters: reporters.collect(),
             version: Some(common::version::VERSION.to_owned()),

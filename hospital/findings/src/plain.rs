@@ -161,6 +161,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("unusual-volume", "it has sent or received far more data than usual"),
     ("weak-tls", "it uses outdated encryption"),
     ("wrong-segment", "it is connected to a network that is not meant for it"),
+    ("wrong-vlan", "its switch has it in a network that is not meant for it"),
     ("zeek-notice", "network monitoring has noticed unusual traffic"),
 ];
 

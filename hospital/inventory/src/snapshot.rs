@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 
 use collector_api::CollectorClient;
-use collector_api::v1::{Firewall, ObservedDevice};
+use collector_api::v1::{Firewall, ObservedDevice, RadiusHost};
 use common::error::Error;
 use common::local_order::LocalOrder;
 use futures::channel::oneshot;
@@ -51,6 +51,8 @@ pub struct Snapshot {
     pub refusals: Refusals,
     /// Those that follow the segments.
     pub firewalls: Vec<Firewall>,
+    /// Those that follow the VLANs.
+    pub radius_hosts: Vec<RadiusHost>,
 }
 
 impl Snapshot {
@@ -122,6 +124,7 @@ impl Snapshot {
             warnings: observed.status.warnings.clone(),
             loss_warning: observed.status.loss_warning.clone(),
             firewalls: firewalls(observed),
+            radius_hosts: radius_hosts(observed),
             ..Self::default()
         };
         let join = Join {
@@ -329,6 +332,14 @@ fn firewalls(observed: &Observed) -> Vec<Firewall> {
         firewall.reporting &= !observed.is_outdated;
     }
     firewalls
+}
+
+fn radius_hosts(observed: &Observed) -> Vec<RadiusHost> {
+    let mut hosts = observed.status.radius_hosts.clone();
+    for host in &mut hosts {
+        host.reporting &= !observed.is_outdated;
+    }
+    hosts
 }
 
 fn gateways(declared: &Declared, observed: &Observed) -> Vec<GatewayRow> {

@@ -17,6 +17,7 @@
 //! * The export for switches and firewalls, through Aerleon: `aerleon.rs`
 //! * The export as a table: `csv.rs`
 //! * What a box lets pass on its device's port: `port.rs`; its table for nftables: `port_nft.rs`
+//! * The VLANs that RADIUS servers assign, and the quarantine at the switch: `vlan/`
 
 pub mod aerleon;
 pub mod care;
@@ -35,6 +36,7 @@ mod rules;
 mod sources;
 #[cfg(test)]
 mod tests;
+pub mod vlan;
 
 pub use check::{Blocked, Check, NOT_SEEN, Subnet, subnets_without_segment};
 pub use crossing::{Crossing, addresses_of, addresses_to_stop, load_traffic};

@@ -50,3 +50,9 @@ pub(crate) const ADDRESS_TAKEN_OVER_MS: u64 = 10 * 60_000;
 
 /// A device that has tried to reach a filtered peer within this time counts as cut off.
 pub(crate) const ATTEMPT_CURRENT_MS: u64 = 60 * 60_000;
+
+/// The MAC addresses whose sessions one RADIUS host remembers.
+pub const SESSIONS_MAX: usize = 100_000;
+
+/// One such session, encoded.
+pub const SESSION_BYTES_MAX: usize = 512;

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use ward_proto::admin::v1::{
     DeleteDocumentRequest, DeleteDocumentResponse, PutDocumentRequest, PutDocumentResponse,
 };
-use ward_proto::documents::v1::Segment;
+use ward_proto::documents::v1::{RadiusSettings, Segment};
 use ward_proto::v1::{Document, ListDocumentsRequest, ListDocumentsResponse};
 
 use crate::api::context::NodeContext;
@@ -23,8 +23,17 @@ use crate::policy::{Action, Authorized, RequestAttributes, Resource};
 use crate::raft::Applied;
 use crate::state::commands::{Command, WriteDocument};
 use crate::state::{
-    DocumentKey, DocumentRecord, FORMAT_MODELS, Index, Outcome, RecordPath, Refusal, Role,
+    DocumentKey, DocumentRecord, FORMAT_MODELS, FORMAT_VLANS, Index, Outcome, RecordPath, Refusal,
+    Role,
 };
+
+/// The kinds that are written only once all nodes know them. Through an older node, the collector
+/// would read no models and resolve their findings, and the guard for life support no VLANs.
+const FIRST_FORMATS: [(DocumentKind, u32); 3] = [
+    (DocumentKind::Model, FORMAT_MODELS),
+    (DocumentKind::Radius, FORMAT_VLANS),
+    (DocumentKind::Vlan, FORMAT_VLANS),
+];
 
 pub(crate) async fn list(
     call: &RequestContext,
@@ -173,10 +182,16 @@ pub(crate) fn confirmed_time_ms(node: &NodeContext) -> u64 {
     time_ms.unwrap_or(0)
 }
 
-/// For callers that may not read documents. `None` if a segment cannot be read.
+/// For callers that may not read documents. A RADIUS host counts as an enforcement of the segments.
+/// `None` if a document cannot be read.
 pub(crate) fn has_enforced_segments(node: &NodeContext) -> Option<bool> {
     let is_enforced = |segment: Segment| segment.enforced_ms != 0;
-    any(node, DocumentKind::Segment, is_enforced)
+    let has_hosts = |settings: RadiusSettings| !settings.hosts.is_empty();
+
+    Some(
+        any(node, DocumentKind::Segment, is_enforced)?
+            || any(node, DocumentKind::Radius, has_hosts)?,
+    )
 }
 
 /// Whether a document of this kind matches. `None` if one cannot be read.
@@ -251,10 +266,9 @@ pub(crate) async fn put(
     }
     let intent = WriteIntent::new(call, "PutDocument", &request, request.write.as_ref())?;
     let key = checked_key(&request.kind, &request.name)?;
-    // Through an older node, the collector would read no models, and resolve their findings.
-    if key.kind == DocumentKind::Model.as_str()
-        && call.node.replica.read(Index::format_version) < FORMAT_MODELS
-    {
+    let format = call.node.replica.read(Index::format_version);
+    let mut later_kinds = FIRST_FORMATS.iter();
+    if later_kinds.any(|(kind, first)| key.kind == kind.as_str() && format < *first) {
         return Err(Refusal::FormatNewer.into());
     }
     if key.kind == DocumentKind::Clock.as_str() && key.name == CONFIRMATION {

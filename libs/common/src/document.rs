@@ -52,6 +52,10 @@ pub enum DocumentKind {
     Model,
     /// Who works on a finding, and by when; named by a digest of its rule and subject.
     Assignment,
+    /// Which VLANs the hospital's RADIUS servers assign; named `default`.
+    Radius,
+    /// The VLAN of a device that must be named to change it; named by its MAC address.
+    Vlan,
 }
 
 impl DocumentKind {
@@ -77,6 +81,8 @@ impl DocumentKind {
         Self::Order,
         Self::Model,
         Self::Assignment,
+        Self::Radius,
+        Self::Vlan,
     ];
 
     /// Its name in requests.
@@ -85,11 +91,12 @@ impl DocumentKind {
         self.into()
     }
 
-    /// Its name in policies. The addresses of orders count as segments, models as classes, and
-    /// assignments as patches, so that the stored policies of routers and collectors permit them.
+    /// Its name in policies. VLANs and the addresses of orders count as segments, models as
+    /// classes, and assignments as patches, so that the stored policies of routers and collectors
+    /// permit them.
     #[must_use]
     pub fn policy_name(self) -> &'static str {
-        if self == Self::Order {
+        if matches!(self, Self::Order | Self::Radius | Self::Vlan) {
             return Self::Segment.as_str();
         }
         if self == Self::Model {

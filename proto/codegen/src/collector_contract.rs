@@ -8,9 +8,10 @@ use protox::prost_reflect::prost::Message;
 
 use crate::{json, typescript};
 
-const FILES: [&str; 6] = [
+const FILES: [&str; 7] = [
     "ward/collector/v1/events.proto",
     "ward/collector/v1/siem.proto",
+    "ward/collector/v1/radius.proto",
     "ward/collector/v1/queries.proto",
     "ward/collector/v1/discovery.proto",
     "ward/collector/v1/findings.proto",
@@ -61,6 +62,11 @@ pub(crate) fn generate(root: &Path, out: &Path) -> Result<(), Box<dyn Error>> {
     for message in messages {
         let path = format!(".{}", message.full_name());
         builder = builder.type_attribute(path, "#[derive(serde::Serialize)]");
+    }
+    // A RADIUS host stores them.
+    for name in ["RadiusOrder", "SwitchSession"] {
+        let path = format!(".ward.collector.v1.{name}");
+        builder = builder.type_attribute(path, "#[derive(serde::Deserialize)] #[serde(default)]");
     }
     builder.compile_fds(descriptors)?;
     Ok(())

@@ -275,6 +275,7 @@ declare namespace collector {
     version: string | null;
     program_replaced: boolean | null;
     faults: string | null;
+    radius_hosts: RadiusHost[];
   }
   interface Host {
     address: string;
@@ -487,6 +488,31 @@ declare namespace collector {
     mode: string;
     epoch: number;
   }
+  interface RadiusHost {
+    id: string;
+    reported_ms: number;
+    reporting: boolean;
+    digest: string;
+    error: string;
+    orders: RadiusOrder[];
+    retained: string[];
+    switches: number;
+  }
+  interface RadiusOrder {
+    device_id: string;
+    epoch: number;
+    mac: string;
+    vlan: number;
+    is_release: boolean;
+    left_out: string;
+    is_answered: boolean;
+    wrong_answer: string;
+    acknowledged: string[];
+    refused: string[];
+    silent: string[];
+    untried: number;
+    session: SwitchSession | null;
+  }
   interface Refused {
     reason: string;
     count: number;
@@ -554,6 +580,16 @@ declare namespace collector {
     feeds: string[];
     vulnerabilities: FindingVulnerability[];
     namespace: string;
+  }
+  interface SwitchSession {
+    mac: string;
+    switch: string;
+    port: string;
+    vlan: number;
+    address: string;
+    seen_ms: number;
+    has_ended: boolean;
+    is_wireless: boolean;
   }
   interface TrafficPoint {
     start_ms: number;

@@ -874,6 +874,156 @@ pub struct SiemStream {
     #[prost(uint64, tag = "3")]
     pub backlog: u64,
 }
+/// Sent by `ward vlan follow` every few seconds.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReportRadiusRequest {
+    /// Without the fields that the collector sets.
+    #[prost(message, optional, tag = "1")]
+    pub host: ::core::option::Option<RadiusHost>,
+    /// The sessions that have changed since its last report.
+    #[prost(message, repeated, tag = "2")]
+    pub sessions: ::prost::alloc::vec::Vec<SwitchSession>,
+    /// Whether `sessions` has all that it knows.
+    #[prost(bool, tag = "3")]
+    pub has_all_sessions: bool,
+    /// The caller's clock, to which the times of its sessions refer.
+    #[prost(uint64, tag = "4")]
+    pub now_ms: u64,
+}
+/// The report is noted.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReportRadiusResponse {
+    /// Whether the collector lacks the caller's earlier sessions, as after its restart.
+    #[prost(bool, tag = "1")]
+    pub needs_all_sessions: bool,
+    /// The sessions of other hosts that the caller lacks for knowing which MAC addresses share a port,
+    /// by the caller's clock.
+    #[prost(message, repeated, tag = "2")]
+    pub shared_ports: ::prost::alloc::vec::Vec<SwitchSession>,
+}
+/// The state of one RADIUS server.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RadiusHost {
+    /// The identity that reports it; set by the collector.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// When the last report arrived; set by the collector.
+    #[prost(uint64, tag = "2")]
+    pub reported_ms: u64,
+    /// Whether reports arrive as often as they should; set by the collector.
+    #[prost(bool, tag = "3")]
+    pub reporting: bool,
+    /// The digest of the assignments and orders by which the server was last seen to answer.
+    #[prost(string, tag = "4")]
+    pub digest: ::prost::alloc::string::String,
+    /// Why its answers may be out of date, or empty.
+    #[prost(string, tag = "5")]
+    pub error: ::prost::alloc::string::String,
+    /// Each MAC address of the isolated and revoked devices, and of those that it has lately released.
+    #[prost(message, repeated, tag = "6")]
+    pub orders: ::prost::alloc::vec::Vec<RadiusOrder>,
+    /// The critical devices whose former entries it retains, although the cluster has other ones.
+    #[prost(string, repeated, tag = "7")]
+    pub retained: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The switches that it sends dynamic authorization requests to.
+    #[prost(uint32, tag = "8")]
+    pub switches: u32,
+}
+/// How far a quarantine or its release has come, for one MAC address.
+#[derive(serde::Serialize)]
+#[derive(serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RadiusOrder {
+    /// The device id.
+    #[prost(string, tag = "1")]
+    pub device_id: ::prost::alloc::string::String,
+    /// That of the device's containment order.
+    #[prost(uint64, tag = "2")]
+    pub epoch: u64,
+    /// Such as `02:00:00:11:22:33`; empty if the device has none.
+    #[prost(string, tag = "3")]
+    pub mac: ::prost::alloc::string::String,
+    /// The quarantine VLAN.
+    #[prost(uint32, tag = "4")]
+    pub vlan: u32,
+    /// Whether the device is to leave that VLAN.
+    #[prost(bool, tag = "5")]
+    pub is_release: bool,
+    /// Why the device is not quarantined, or empty.
+    #[prost(string, tag = "6")]
+    pub left_out: ::prost::alloc::string::String,
+    /// Whether the server was seen to give the new answer.
+    #[prost(bool, tag = "7")]
+    pub is_answered: bool,
+    /// How the server answers instead, or empty.
+    #[prost(string, tag = "8")]
+    pub wrong_answer: ::prost::alloc::string::String,
+    /// The first switches that have acknowledged the request to end the session.
+    #[prost(string, repeated, tag = "9")]
+    pub acknowledged: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The first that have refused it, each with its reason.
+    #[prost(string, repeated, tag = "10")]
+    pub refused: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The first that have not answered.
+    #[prost(string, repeated, tag = "11")]
+    pub silent: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// How many switches were not tried yet.
+    #[prost(uint32, tag = "12")]
+    pub untried: u32,
+    /// The latest session that accounting has shown since the order.
+    #[prost(message, optional, tag = "13")]
+    pub session: ::core::option::Option<SwitchSession>,
+}
+/// The latest session of a MAC address, from RADIUS accounting.
+#[derive(serde::Serialize)]
+#[derive(serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SwitchSession {
+    /// Such as `02:00:00:11:22:33`.
+    #[prost(string, tag = "1")]
+    pub mac: ::prost::alloc::string::String,
+    /// The address or name that the switch states.
+    #[prost(string, tag = "2")]
+    pub switch: ::prost::alloc::string::String,
+    /// Its port, as it names it; may be empty.
+    #[prost(string, tag = "3")]
+    pub port: ::prost::alloc::string::String,
+    /// 0 if the switch does not state its number.
+    #[prost(uint32, tag = "4")]
+    pub vlan: u32,
+    /// The host's IP address, if the switch knows it.
+    #[prost(string, tag = "5")]
+    pub address: ::prost::alloc::string::String,
+    /// When the switch last reported it.
+    #[prost(uint64, tag = "6")]
+    pub seen_ms: u64,
+    /// Whether the switch has reported its end.
+    #[prost(bool, tag = "7")]
+    pub has_ended: bool,
+    /// Whether it is on a wireless network, whose hosts share no VLAN through their port.
+    #[prost(bool, tag = "8")]
+    pub is_wireless: bool,
+}
+/// Requests sessions.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListSwitchSessionsRequest {
+    /// Only those of these MAC addresses; all if it is empty.
+    #[prost(string, repeated, tag = "1")]
+    pub macs: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// By MAC address.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListSwitchSessionsResponse {
+    /// The sessions.
+    #[prost(message, repeated, tag = "1")]
+    pub sessions: ::prost::alloc::vec::Vec<SwitchSession>,
+    /// The hosts that they are from: those that have sent all theirs since the collector's start.
+    #[prost(string, repeated, tag = "2")]
+    pub hosts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
 /// A file.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImportSightingsRequest {
@@ -1549,6 +1699,64 @@ pub mod discovery_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Notes how the caller's RADIUS server answers, and the sessions of its accounting, until the
+        /// collector stops. Needs `ImportObservations`.
+        pub async fn report_radius(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReportRadiusRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRadiusResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.collector.v1.DiscoveryService/ReportRadius",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.collector.v1.DiscoveryService", "ReportRadius"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Lists where switches have seen MAC addresses. Needs `ReadObservations`.
+        pub async fn list_switch_sessions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListSwitchSessionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListSwitchSessionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.collector.v1.DiscoveryService/ListSwitchSessions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.collector.v1.DiscoveryService",
+                        "ListSwitchSessions",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -1605,6 +1813,23 @@ pub mod discovery_service_server {
             request: tonic::Request<super::ReportFirewallRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ReportFirewallResponse>,
+            tonic::Status,
+        >;
+        /// Notes how the caller's RADIUS server answers, and the sessions of its accounting, until the
+        /// collector stops. Needs `ImportObservations`.
+        async fn report_radius(
+            &self,
+            request: tonic::Request<super::ReportRadiusRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReportRadiusResponse>,
+            tonic::Status,
+        >;
+        /// Lists where switches have seen MAC addresses. Needs `ReadObservations`.
+        async fn list_switch_sessions(
+            &self,
+            request: tonic::Request<super::ListSwitchSessionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListSwitchSessionsResponse>,
             tonic::Status,
         >;
     }
@@ -1899,6 +2124,101 @@ pub mod discovery_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportFirewallSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.collector.v1.DiscoveryService/ReportRadius" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReportRadiusSvc<T: DiscoveryService>(pub Arc<T>);
+                    impl<
+                        T: DiscoveryService,
+                    > tonic::server::UnaryService<super::ReportRadiusRequest>
+                    for ReportRadiusSvc<T> {
+                        type Response = super::ReportRadiusResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReportRadiusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as DiscoveryService>::report_radius(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReportRadiusSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.collector.v1.DiscoveryService/ListSwitchSessions" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListSwitchSessionsSvc<T: DiscoveryService>(pub Arc<T>);
+                    impl<
+                        T: DiscoveryService,
+                    > tonic::server::UnaryService<super::ListSwitchSessionsRequest>
+                    for ListSwitchSessionsSvc<T> {
+                        type Response = super::ListSwitchSessionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListSwitchSessionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as DiscoveryService>::list_switch_sessions(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListSwitchSessionsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -2481,6 +2801,9 @@ pub struct GetCollectorStatusResponse {
     /// is not the known one. Empty if there is none; absent from collectors before 0.4.0.
     #[prost(string, optional, tag = "22")]
     pub faults: ::core::option::Option<::prost::alloc::string::String>,
+    /// Those that have reported since the collector's start, by id.
+    #[prost(message, repeated, tag = "23")]
+    pub radius_hosts: ::prost::alloc::vec::Vec<RadiusHost>,
 }
 /// The file system of a folder that a process writes to.
 #[derive(serde::Serialize)]

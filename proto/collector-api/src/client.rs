@@ -193,6 +193,24 @@ impl CollectorClient {
         self.call(path, request).await
     }
 
+    /// Reports how this host's RADIUS server answers, and what its accounting has seen.
+    pub async fn report_radius(
+        &self,
+        request: v1::ReportRadiusRequest,
+    ) -> Result<v1::ReportRadiusResponse, Error> {
+        let path = "/ward.collector.v1.DiscoveryService/ReportRadius";
+        self.call(path, request).await
+    }
+
+    /// Lists where switches have seen MAC addresses.
+    pub async fn list_switch_sessions(
+        &self,
+        request: v1::ListSwitchSessionsRequest,
+    ) -> Result<v1::ListSwitchSessionsResponse, Error> {
+        let path = "/ward.collector.v1.DiscoveryService/ListSwitchSessions";
+        self.call(path, request).await
+    }
+
     /// Sends advisories, KEV catalogs or EPSS scores.
     pub async fn upload_feed_files(
         &self,

@@ -172,7 +172,8 @@ impl Health {
         self.verdicts.extend(verdicts);
     }
 
-    /// False only if the node has reported that no network segment is enforced.
+    /// False only if the node has reported that no network segment is enforced, and that no RADIUS
+    /// host is registered.
     #[must_use]
     pub fn may_have_enforced_segments(&self) -> bool {
         self.has_enforced_segments != Some(false)

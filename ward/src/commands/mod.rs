@@ -43,6 +43,7 @@ mod stores;
 mod test_message;
 #[cfg(test)]
 mod tests;
+mod vlans;
 
 use std::ffi::OsString;
 
@@ -95,6 +96,7 @@ use self::secrets::SecretVerb;
 use self::segments::SegmentVerb;
 use self::stores::StoreVerb;
 use self::test_message::TestMessageVerb;
+use self::vlans::VlanVerb;
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::context::gather;
@@ -219,6 +221,9 @@ pub(crate) enum Verb {
     /// Keep devices apart: subnets, and their firewall rules.
     #[command(subcommand)]
     Segment(SegmentVerb),
+    /// Give devices their VLAN, and quarantine them, through RADIUS.
+    #[command(subcommand)]
+    Vlan(VlanVerb),
     /// Keep the inventory, find faults, cut off or retire devices.
     #[command(subcommand)]
     Device(DeviceVerb),
@@ -370,6 +375,7 @@ impl Cli {
             | Verb::Service(_)
             | Verb::Route(_)
             | Verb::Segment(_)
+            | Verb::Vlan(_)
             | Verb::Console(_)
             | Verb::Class(_)
             | Verb::Model(_)
@@ -417,6 +423,7 @@ impl Verb {
                 | Self::TestMessage(TestMessageVerb::Receive(_))
                 | Self::Agent(_)
                 | Self::Segment(SegmentVerb::Follow(_))
+                | Self::Vlan(VlanVerb::Follow(_))
                 | Self::Node(ServeOrManage::Serve(_))
                 | Self::Gateway(ServeOrManage::Serve(_))
                 | Self::Collector(
@@ -448,13 +455,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Up(arguments) => stack::run(&global.data_dir, arguments),
         Verb::TestMessage(verb) => test_message::run(global.format(), &verb),
         Verb::Node(command) => run_node(&global, command, warnings),
-        Verb::Gateway(ServeOrManage::Serve(arguments)) if arguments.serve.check => {
-            checks::gateway::report(&arguments.serve.config).finish(global.format())
-        }
-        Verb::Gateway(ServeOrManage::Serve(arguments)) => {
-            gateways::serve::run(&arguments, warnings)
-        }
-        Verb::Gateway(ServeOrManage::Verb(verb)) => run_gateway(&verb, global.format()),
+        Verb::Gateway(command) => serve_or_manage_gateway(&global, command, warnings),
         Verb::Advisory(verb) => advisories::run(&global, verb),
         Verb::Discovery(verb) => discovery::run(&global, verb),
         Verb::Collector(command) => collector::run(&global, command, warnings),
@@ -482,6 +483,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Service(verb) => call_kms(&global, routes::services::run(&global, verb)),
         Verb::Route(verb) => call_kms(&global, routes::run(&global, verb)),
         Verb::Segment(verb) => call_kms(&global, segments::run(&global, verb)),
+        Verb::Vlan(verb) => vlans::run(&global, verb),
         Verb::Device(verb) => call_kms(&global, devices::verbs::run(&global, verb)),
         Verb::Console(arguments) => console::run(&global, *arguments, warnings),
         Verb::Report(arguments) => call_kms(&global, board_report::run(&global, arguments)),
@@ -508,6 +510,20 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::Audit(verb) => audit::run(&global, verb),
         Verb::Completions(arguments) => manual::completions(Cli::command(), &arguments),
         Verb::Man(arguments) => manual::man(Cli::command(), &arguments),
+    }
+}
+
+fn serve_or_manage_gateway(
+    global: &GlobalOptions,
+    command: ServeOrManage<GatewayVerb, ServeGatewayArguments>,
+    warnings: &[String],
+) -> Result<(), Failure> {
+    match command {
+        ServeOrManage::Serve(arguments) if arguments.serve.check => {
+            checks::gateway::report(&arguments.serve.config).finish(global.format())
+        }
+        ServeOrManage::Serve(arguments) => gateways::serve::run(&arguments, warnings),
+        ServeOrManage::Verb(verb) => run_gateway(&verb, global.format()),
     }
 }
 

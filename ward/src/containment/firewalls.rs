@@ -16,6 +16,7 @@ use kms_client::documents::Port;
 use kms_client::model::{ContainLevel, Device};
 use routes::INLINE;
 use segments::port::{Boxes, combined, unconfirmed_release};
+use segments::vlan::RadiusSettings;
 use segments::{FirewallEffect, FirewallState, addresses_to_stop, containment_effect};
 use tokio::sync::{Mutex, OnceCell};
 use tokio::time::{sleep, timeout};
@@ -75,12 +76,7 @@ impl<'a> Firewalls<'a> {
         &self,
         device: &Device,
     ) -> (Option<FirewallEffect>, Option<FirewallEffect>) {
-        let read = async || {
-            timeout(CLUSTER_WAIT, Box::pin(self.read_source()))
-                .await
-                .ok()
-        };
-        let Some(source) = self.source.get_or_init(read).await else {
+        let Some(source) = self.source().await else {
             return (None, None);
         };
         let mut port = Box::pin(self.of_boxes(source, device)).await;
@@ -106,6 +102,31 @@ impl<'a> Firewalls<'a> {
         }
         let routers = Box::pin(self.of_routers(source, device)).await;
         (port.clone(), combined(port, routers))
+    }
+
+    /// What the RADIUS hosts have reported; `None` if there are none, or no collector answers.
+    pub(super) async fn radius_hosts(
+        &self,
+        settings: &RadiusSettings,
+    ) -> Option<Vec<v1::RadiusHost>> {
+        if settings.hosts.is_empty() {
+            return None;
+        }
+
+        let source = self
+            .source()
+            .await
+            .filter(|source| source.collector.is_some())?;
+        Some(self.reports(source).await?.radius_hosts.clone())
+    }
+
+    async fn source(&self) -> Option<&Source> {
+        let read = async || {
+            timeout(CLUSTER_WAIT, Box::pin(self.read_source()))
+                .await
+                .ok()
+        };
+        self.source.get_or_init(read).await.as_ref()
     }
 
     /// The device's group, if all its gateways are revoked.

@@ -3,3 +3,4 @@
 pub(crate) mod firewalls;
 pub(crate) mod order;
 pub(crate) mod route_checks;
+pub(crate) mod switches;

@@ -122,10 +122,11 @@ pub(super) const COMMANDS: &[(&str, &str, &str)] = &[
         "dev",
         "`ward up` runs everything on this machine, and `ward demo` shows it",
     ),
+    ("", "firewall network networks", "see `ward segment --help`"),
     (
         "",
-        "firewall vlan network networks",
-        "see `ward segment --help`",
+        "radius freeradius nac switch switches",
+        "see `ward vlan --help`",
     ),
     ("", "add connect import", CONNECT),
     (

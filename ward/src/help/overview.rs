@@ -9,7 +9,7 @@ pub(super) const GROUPS: [(&str, &str); 7] = [
     ("Get started", "demo up test-message console doctor"),
     (
         "Connect and manage devices",
-        "device route service segment class model discovery",
+        "device route service segment vlan class model discovery",
     ),
     (
         "Find and fix risks",

@@ -201,6 +201,7 @@ function diagnosis(data) {
       note("warn", "The order is recorded; how far it is carried out is not known."),
     firewall &&
       note(firewall.state === "applied" ? "info" : "warn", `Firewall: ${plain(firewall.message)}.`),
+    switchNote(controls.switch),
     warnings.map((text) => note("warn", sentence(`${text}.`))),
     twins.length > 0 &&
       note(
@@ -210,6 +211,14 @@ function diagnosis(data) {
       ),
     taskButtons(data),
   );
+}
+
+/** @param {DeviceData["controls"]["switch"]} effect */
+function switchNote(effect) {
+  if (!effect) return null;
+
+  const isConfirmed = ["quarantined", "released"].includes(effect.state);
+  return note(isConfirmed ? "info" : "warn", withCode(`Switch: ${effect.message}.`));
 }
 
 /** @param {DeviceData} data */

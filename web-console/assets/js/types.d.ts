@@ -250,6 +250,7 @@ interface DeviceData {
   controls: {
     segments: { name: string; address: string; mode: Mode; is_left_out: boolean }[] | null;
     firewall: { state: string; message: string } | null;
+    switch: { state: string; message: string } | null;
     firmware: {
       is_approved: boolean | null;
       why: string;

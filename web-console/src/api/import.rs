@@ -142,7 +142,7 @@ impl Import {
             }
             answer
                 .warnings
-                .extend(care::guard_import(client, &plan).await?.0);
+                .extend(care::guard_import(client, &plan, self.enroll).await?.0);
             let written = Box::pin(import::apply(client, &declared, &mut plan, self.enroll)).await;
             let incomplete = |it| format!("the import is incomplete, and can be repeated: {it}");
             answer.failure = written.err().map(incomplete);

@@ -4,6 +4,7 @@ use common::error::Error;
 use inventory::Row;
 use inventory::rule_audit::RuleAudit;
 use segments::port::{Boxes, combined};
+use segments::vlan::lasting_switch_effect;
 use segments::{
     Blocked, NOT_SEEN, addresses_of, addresses_to_stop, containment_effect, describe_entry,
     subnets_without_segment,
@@ -65,7 +66,7 @@ pub(super) async fn respond(
     page(state, &current, segment)
 }
 
-/// A device's segments, firewall, firmware and rules; null for those that are not known.
+/// A device's segments, firewall, switch, firmware and rules; null for those that are not known.
 pub(super) fn controls_of(current: &Current, row: &Row) -> Value {
     let snapshot = &*current.snapshot;
     let plan = current.controls.plan.as_ref().ok();
@@ -92,6 +93,15 @@ pub(super) fn controls_of(current: &Current, row: &Row) -> Value {
         .filter_map(|it| it.reporter.as_ref());
     let port = order.and_then(|order| Boxes::of(reporters, &row.id).effect(order));
     let firewall = combined(port, routers);
+    let switch = order
+        .zip(current.controls.radius.as_ref())
+        .and_then(|(order, settings)| {
+            let reports = snapshot
+                .is_observed
+                .then_some(snapshot.radius_hosts.as_slice());
+            lasting_switch_effect(settings, reports, &row.id, order)
+                .filter(|_| row.state != inventory::State::Retired)
+        });
     let routes = current.declared.routes.iter().map(|(route, _)| route);
     let routes = routes.filter(|it| it.device == row.id && it.rules().next().is_some());
     let routes = routes.map(|route| {
@@ -102,6 +112,7 @@ pub(super) fn controls_of(current: &Current, row: &Row) -> Value {
     json!({
         "segments": segments,
         "firewall": firewall,
+        "switch": switch,
         "firmware": firmware.map(|approved| approved.of_device(row)),
         "routes": (!current.declared.lacks_routes).then(|| Value::from_iter(routes)),
     })

@@ -1,4 +1,4 @@
-//! Segments and approved firmware, read with the cluster's half; and the checks of segments.
+//! Segments, VLANs and approved firmware, read with the cluster's half; and the checks of segments.
 
 use std::sync::Arc;
 
@@ -7,12 +7,14 @@ use common::error::Error;
 use common::reason::Reason;
 use firmware::Approved;
 use inventory::{Declared, Snapshot};
+use segments::vlan::RadiusSettings;
 use segments::{Check, Plan, load_traffic};
 
 /// Each is missing by itself, as with nodes of an earlier version.
 pub(crate) struct Controls {
     pub(crate) plan: Result<Plan, Error>,
     pub(crate) firmware: Option<Approved>,
+    pub(crate) radius: Option<RadiusSettings>,
 }
 
 impl Controls {
@@ -20,6 +22,7 @@ impl Controls {
         declared: &Declared,
         plan: Result<Plan, Error>,
         firmware: Option<Approved>,
+        radius: Option<RadiusSettings>,
     ) -> Self {
         let plan = if declared.lacks_routes {
             let message = "what they permit depends on the routes, which were not read";
@@ -27,14 +30,18 @@ impl Controls {
         } else {
             plan
         };
-        Self { plan, firmware }
+        Self {
+            plan,
+            firmware,
+            radius,
+        }
     }
 }
 
 impl Default for Controls {
     fn default() -> Self {
         let plan = Err(Error::new(Reason::Unavailable, "they were not read yet"));
-        Self::new(&Declared::default(), plan, None)
+        Self::new(&Declared::default(), plan, None, None)
     }
 }
 

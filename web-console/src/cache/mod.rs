@@ -132,14 +132,16 @@ impl Cache {
     /// Reads the cluster's half now.
     pub(crate) async fn read_declared(&self) -> Result<(), Error> {
         let _reading = self.reading.lock().await;
-        let (declared, firmware) = tokio::join!(
+        let (declared, firmware, radius) = tokio::join!(
             Box::pin(Declared::load(&self.client)),
             Box::pin(Approved::load(&self.client)),
+            Box::pin(segments::vlan::load_settings(&self.client)),
         );
         match declared {
             Ok(declared) => {
                 let plan = Box::pin(load_plan(&self.client, &declared)).await;
-                let controls = Arc::new(Controls::new(&declared, plan, firmware.ok()));
+                let radius = radius.ok().map(|stored| stored.value);
+                let controls = Arc::new(Controls::new(&declared, plan, firmware.ok(), radius));
                 let change = |current: &mut Current| {
                     current.set_declared(&self.client, declared);
                     current.controls = controls;

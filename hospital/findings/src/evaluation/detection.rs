@@ -10,11 +10,13 @@ use collector_api::v1::{
 use inventory::{Row, Snapshot};
 use kms_client::model::Secret;
 use segments::Plan;
+use segments::vlan::Sessions;
 
 use super::identities::Identities;
 use super::process_disks::ProcessDisks;
 use super::product;
 use super::refused::Refused;
+use super::vlans::Vlans;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;
@@ -30,6 +32,8 @@ pub struct Input<'a> {
     pub is_refused_current: bool,
     pub disks: &'a ProcessDisks,
     pub hosts: &'a StoredHosts,
+    /// Where switches have seen MAC addresses.
+    pub sessions: &'a Sessions,
     pub controls: &'a Controls,
     pub now_ms: u64,
 }
@@ -39,6 +43,7 @@ pub struct Input<'a> {
 #[derive(Default)]
 pub struct Controls {
     pub segments: Option<Plan>,
+    pub vlans: Option<Vlans>,
     pub firmware: Option<firmware::Approved>,
     /// The secrets of devices, without their values.
     pub secrets: Option<Vec<Secret>>,

@@ -29,6 +29,7 @@ pub mod testing;
 mod tests;
 pub mod totals;
 mod transition;
+mod vlans;
 
 pub use detection::{Controls, Input};
 pub use evaluate::evaluate;
@@ -46,3 +47,4 @@ pub use rules::alarms::alarm_subject;
 pub use rules::old_password::passwords_of;
 pub use rules::segment_violation::Violation;
 pub use sources::observed_devices;
+pub use vlans::Vlans;

@@ -121,12 +121,15 @@ pub enum Rule {
     /// Medium. The device is outside the segments that name its model, or an unknown host is in
     /// one. Resolved when it is moved or enrolled, or unseen for 30 days.
     WrongSegment,
+    /// Medium; high for a critical device, and about the quarantine VLAN. RADIUS accounting shows
+    /// the device in another VLAN than it should be in. Resolved by a session in the right one.
+    WrongVlan,
     /// Low to high. Zeek's `notice.log` names the device. Resolved after 30 days without another.
     ZeekNotice,
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 37] = [
+    pub(super) const ALL: [Self; 38] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -163,6 +166,7 @@ impl Rule {
         Self::UnusualVolume,
         Self::WeakTls,
         Self::WrongSegment,
+        Self::WrongVlan,
         Self::ZeekNotice,
     ];
 
@@ -225,6 +229,7 @@ impl Rule {
             Self::UnusualVolume => "unusual-volume",
             Self::WeakTls => "weak-tls",
             Self::WrongSegment => "wrong-segment",
+            Self::WrongVlan => "wrong-vlan",
             Self::ZeekNotice => "zeek-notice",
         }
     }

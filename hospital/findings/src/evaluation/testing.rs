@@ -199,6 +199,7 @@ impl Site {
             is_refused_current: !self.are_nodes_silent,
             disks: &self.disks,
             hosts: &self.hosts,
+            sessions: &Default::default(),
             controls: &self.controls,
             now_ms: self.now_ms(),
         };

@@ -275,7 +275,7 @@ fn retire(declared: &mut Declared, ids: &BTreeSet<&String>) {
 }
 
 /// No plan reads what the cluster adds to a device, such as its key.
-fn new_device(id: &str, edge: Option<&str>) -> Device {
+pub(super) fn new_device(id: &str, edge: Option<&str>) -> Device {
     Device {
         id: id.to_owned(),
         inventory: None,

@@ -21,6 +21,7 @@ use super::loss::{Loss, NAMES_SHOWN, refusal};
 use super::read::Site;
 use super::review::{Review, review};
 use super::sightings::Sightings;
+use super::vlans::{Edit, guard_vlans};
 use crate::document::{load_named, store_segment};
 use crate::limits::{GUARD_ATTEMPTS_MAX, GUARD_DEVICES_MAX};
 use crate::plan::{OrderDocuments, Segments};
@@ -30,8 +31,8 @@ use crate::plan::{OrderDocuments, Segments};
 #[derive(Debug, Default, Serialize)]
 pub struct Warnings(pub Vec<String>);
 
-/// Checks that a planned change will not make firewalls cut off a device of life support or unknown
-/// criticality, and stores the exemptions from filtering that this needs.
+/// Checks that a planned change will not make firewalls or switches cut off a device of life
+/// support or unknown criticality, and stores the exemptions and VLANs that this needs.
 ///
 /// The change itself is not made here. After `Ok`, the caller makes it and shows the warnings. If
 /// the change then fails, the stored exemptions have made no firewall rule stricter.
@@ -42,6 +43,34 @@ pub struct Warnings(pub Vec<String>);
 /// end the filtering of a contained (quarantined) device's port. Also fails if storing fails, or if
 /// reading fails for a reason that may pass, or while the stored segments are not valid.
 pub async fn guard(client: &Client, change: Change<'_>) -> Result<Warnings, Error> {
+    let warnings = guard_firewalls(client, change).await?;
+    warnings.with_vlans(client, Edit::Change(change)).await
+}
+
+/// Stores the VLANs that new values of fields must not alter. A device may be one that is not
+/// enrolled yet.
+pub async fn guard_fields(
+    client: &Client,
+    changes: &BTreeMap<&str, Changes>,
+) -> Result<Warnings, Error> {
+    Warnings::default()
+        .with_vlans(client, Edit::Fields(changes))
+        .await
+}
+
+/// Stores the VLANs that the change of a segment must not alter. An empty one stands for a removal.
+pub async fn guard_segment_vlans(
+    client: &Client,
+    name: &str,
+    segment: &Segment,
+) -> Result<Warnings, Error> {
+    let change = Change::Segment { name, segment };
+    Warnings::default()
+        .with_vlans(client, Edit::Change(change))
+        .await
+}
+
+async fn guard_firewalls(client: &Client, change: Change<'_>) -> Result<Warnings, Error> {
     let mut attempts = 1;
     loop {
         let review = match Box::pin(read_and_review(client, change)).await {
@@ -226,7 +255,10 @@ pub async fn edit_device(
 
     let criticality = changes.get(&Field::Criticality);
     let values = BTreeMap::from_iter(criticality.map(|value| (id, value.as_str())));
-    let warnings = guard(client, Change::Criticality(&values)).await?;
+    let warnings = guard_firewalls(client, Change::Criticality(&values)).await?;
+
+    let fields = BTreeMap::from([(id, changes.clone())]);
+    let warnings = warnings.with_vlans(client, Edit::Fields(&fields)).await?;
 
     Ok((
         edit::edit_device(client, id, changes, expected).await?,
@@ -234,8 +266,12 @@ pub async fn edit_device(
     ))
 }
 
-/// Comes before [`import::apply`].
-pub async fn guard_import(client: &Client, plan: &import::Plan) -> Result<Warnings, Error> {
+/// Comes before [`import::apply`], with the same `enroll`.
+pub async fn guard_import(
+    client: &Client,
+    plan: &import::Plan,
+    enroll: bool,
+) -> Result<Warnings, Error> {
     let mut values = BTreeMap::new();
 
     for row in plan.with(Outcome::Differs) {
@@ -247,7 +283,15 @@ pub async fn guard_import(client: &Client, plan: &import::Plan) -> Result<Warnin
             values.insert(row.device.as_str(), change.after.as_str());
         }
     }
-    guard(client, Change::Criticality(&values)).await
+    let warnings = guard_firewalls(client, Change::Criticality(&values)).await?;
+
+    let new = plan.with(Outcome::New).filter(|_| enroll);
+    let fields = plan.with(Outcome::Differs).chain(new).map(|row| {
+        let changes = row.changes.iter().map(|it| (it.field, it.after.clone()));
+        (row.device.as_str(), changes.collect())
+    });
+    let fields = BTreeMap::from_iter(fields);
+    warnings.with_vlans(client, Edit::Fields(&fields)).await
 }
 
 /// As [`edit::set_class`], with the guard.
@@ -404,6 +448,14 @@ impl Review {
 }
 
 impl Warnings {
+    /// Passes the guard for VLANs, and adds its warnings.
+    async fn with_vlans(mut self, client: &Client, edit: Edit<'_>) -> Result<Self, Error> {
+        let of_vlans = Self::first_of(Box::pin(guard_vlans(client, edit)).await?);
+
+        self.0.extend(of_vlans.0);
+        Ok(self)
+    }
+
     /// Leaves out what nobody would read.
     pub fn first_of(mut sentences: Vec<String>) -> Self {
         if sentences.len() > NAMES_SHOWN + 1 {

@@ -10,6 +10,7 @@
 //! * What counts of the observations: `sightings.rs`
 //! * The calls with which the tool and the console change something: `guard.rs`
 //! * The addresses that a new order spares: `orders.rs`
+//! * The VLANs that a change must not alter: `vlans.rs`
 
 mod change;
 mod dependents;
@@ -27,12 +28,13 @@ mod routes;
 mod sightings;
 #[cfg(test)]
 mod tests;
+mod vlans;
 
 pub use change::Change;
 pub use diagnosis::{diagnose, diagnose_by_plan};
 pub use guard::{
-    Warnings, delete_class, edit_device, forget_revoked, guard, guard_import, review_segment,
-    set_class,
+    Warnings, delete_class, edit_device, forget_revoked, guard, guard_fields, guard_import,
+    guard_segment_vlans, review_segment, set_class,
 };
 pub use loss::{Cause, Loss, refusal};
 pub use losses::cut_off;

@@ -212,7 +212,11 @@ impl<'a> OrderGuard<'a> {
         let mut networks = site.declarations.networks_of(&ids);
         networks.retain(|network| single(*network).is_some_and(|it| !site.is_gateway(it)));
         if networks.is_empty() {
-            return Ok(Decision::default());
+            // A quarantine at the switch needs no address, and reads who is included.
+            return Ok(Decision {
+                documents: site.declarations.documents.orders,
+                ..Decision::default()
+            });
         }
         Box::pin(site.observe(client, &networks)).await?;
 

@@ -63,10 +63,11 @@ const CONSOLE_ACTIONS: &[Action] = &[
 ];
 
 /// The kinds of documents that a console may write: none that a gateway, a router or a client of
-/// the collector follows without a second operator. The exception is `order`: without it, a
-/// containment order could not spare an address of life support.
+/// the collector follows without a second operator. The exceptions are `order` and `vlan`: without
+/// them, an order could not spare an address of life support, nor an edit retain its VLAN.
 const CONSOLE_DOCUMENTS: &[&str] = &[
     "order",
+    "vlan",
     "class",
     "model",
     "device",

@@ -159,6 +159,9 @@ pub const FORMAT_NO_LIMIT: u32 = 14;
 /// The version that brought the register of holds, archives and retention periods.
 pub const FORMAT_REGISTER: u32 = 14;
 
+/// The version from which every node lists the documents of VLANs.
+pub const FORMAT_VLANS: u32 = 14;
+
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;
 

@@ -9,7 +9,7 @@ use common::error::Error;
 use common::text::{counted, first_of, grouped};
 use inventory::containment::at_once;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, ContainOrder};
+use kms_client::model::{ContainLevel, ContainOrder, Device};
 use segments::care::Warnings;
 use sys::terminal::visible_value;
 
@@ -19,6 +19,7 @@ use crate::confirm::confirm_devices;
 use crate::containment::firewalls::Firewalls;
 use crate::containment::order::Level;
 use crate::containment::route_checks;
+use crate::containment::switches::Switches;
 use crate::critical_devices::CriticalArguments;
 use crate::error::{Failure, Reason};
 use crate::notices::{print_notices, print_plain, print_warnings};
@@ -182,6 +183,11 @@ async fn note_limits(client: &Client, contained: &Contained) {
     for (message, ids) in by_effect {
         notes.push(format!("firewall for {}: {message}", first_of(&ids, 3)));
     }
+    let devices = Vec::from_iter(reports.iter().map(|report| &report.device));
+    notes.splice(
+        ..0,
+        Box::pin(switch_notes(client, &firewalls, &devices)).await,
+    );
     notes.iter().take(NOTES_MAX).for_each(print_plain);
     if notes.len() > NOTES_MAX {
         let more = counted((notes.len() - NOTES_MAX) as u64, "more note");
@@ -189,6 +195,41 @@ async fn note_limits(client: &Client, contained: &Contained) {
             "{more}; `ward device show ID` has those of a device"
         ));
     }
+}
+
+/// What switches have made of these devices' orders, the worst first.
+async fn switch_notes(
+    client: &Client,
+    firewalls: &Firewalls<'_>,
+    devices: &[&Device],
+) -> Vec<String> {
+    let switches = Switches::new(client, firewalls, &[]);
+    let effects = devices
+        .iter()
+        .map(|device| Box::pin(switches.effect(device)));
+
+    let mut by_effect = BTreeMap::<_, Vec<_>>::new();
+    for (device, effect) in devices.iter().zip(at_once(effects.collect()).await) {
+        if let Some(effect) = effect {
+            by_effect
+                .entry((effect.state, effect.message))
+                .or_default()
+                .push(&device.id);
+        }
+    }
+
+    let note =
+        |((_, message), ids): (_, Vec<_>)| format!("switch for {}: {message}", first_of(&ids, 3));
+    by_effect.into_iter().map(note).collect()
+}
+
+/// Says whether returning devices have left the quarantine VLAN.
+async fn note_returns(client: &Client, ids: impl Iterator<Item = &String>) {
+    let described = at_once(ids.map(|id| Box::pin(client.describe_device(id))).collect()).await;
+    let devices = Vec::from_iter(described.iter().flatten());
+
+    let notes = Box::pin(switch_notes(client, &Firewalls::new(client), &devices)).await;
+    notes.iter().take(NOTES_MAX).for_each(print_plain);
 }
 
 fn require_complete(contained: &Contained) -> Result<(), Failure> {
@@ -249,6 +290,11 @@ pub(super) async fn release(
     let released = Box::pin(orders::release(client, &case, &arguments.device, anyway));
     let released = released.await.map_err(unreleased)?;
     print(global.format(), &released)?;
+    Box::pin(note_returns(
+        client,
+        released.observed.iter().chain(&released.ended),
+    ))
+    .await;
     if let Some(why) = &released.unrecorded {
         let sentence = format!("the case may lack the return of {}", visible_value(why));
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));

@@ -79,7 +79,7 @@ impl CheckArguments {
 
 type Areas = BTreeMap<Area, AreaVerdict>;
 
-/// Adds the firewalls of segments and, if `with_collector`, the collector's own state.
+/// Adds the firewalls, the RADIUS hosts and, if `with_collector`, the collector's own state.
 async fn add_from_collector(
     areas: &mut Areas,
     client: &Client,
@@ -110,7 +110,9 @@ async fn add_from_collector(
     }
 
     if needs_segments {
-        for (name, verdict) in report.segments(client, WAIT_MAX).await {
+        let segments = report.segments(client, WAIT_MAX).await;
+        let radius_hosts = report.radius_hosts(client, WAIT_MAX).await;
+        for (name, verdict) in segments.into_iter().chain(radius_hosts) {
             add_part(areas, Area::Firewalls, &name, &verdict);
         }
     }

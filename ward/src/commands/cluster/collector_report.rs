@@ -1,4 +1,4 @@
-//! What only the collector knows: its own state, and that of the firewalls of segments.
+//! What only the collector knows: its own state, and that of firewalls and RADIUS hosts.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use common::version::ProgramReport;
 use kms_client::Client;
 use kms_client::health::{Health, Verdict, disk_verdict};
 use net::identity::Role;
+use segments::vlan::{host_status, load_settings};
 use segments::{Plan, load_segments, loaded_status};
 use tokio::time::timeout;
 
@@ -110,6 +111,34 @@ impl CollectorReport {
             verdicts.push((format!("segment {}", rules.name), Verdict::from(status)));
         }
         verdicts
+    }
+
+    /// A named verdict on each RADIUS host. [`Self::segments`] says if this identity cannot know.
+    pub(super) async fn radius_hosts(
+        &self,
+        client: &Client,
+        wait: Duration,
+    ) -> Vec<(String, Verdict)> {
+        if client.id().role() != Role::Operator {
+            return Vec::new();
+        }
+        let settings = match within(wait, Box::pin(load_settings(client))).await {
+            Ok(settings) => settings.value,
+            Err(error) => {
+                return vec![("RADIUS".to_owned(), Status::unknown(error.message()).into())];
+            }
+        };
+
+        let verdicts = settings.hosts.iter().map(|id| {
+            let status = match self {
+                Self::Answered(answer) => host_status(id, &answer.radius_hosts, None),
+                Self::Unregistered | Self::Missing(_) => {
+                    Status::unknown("it reports to the collector, and none answers")
+                }
+            };
+            (format!("RADIUS host {id}"), Verdict::from(status))
+        });
+        verdicts.collect()
     }
 }
 

@@ -86,7 +86,8 @@ pub(crate) struct OrderArguments {
         value_parser = OsStringValueParser::new().map(comment)
     )]
     pub(crate) case: String,
-    /// Let firewalls filter its address although this device has it too; may be repeated.
+    /// Also cut off this device, which shares its address or its switch port; may be repeated. The
+    /// device's own id quarantines it with its box.
     #[arg(long, value_name = "DEVICE")]
     pub(crate) include: Vec<String>,
     /// Wait at most this many seconds until every gateway has enforced it or can no longer forward

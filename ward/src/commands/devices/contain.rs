@@ -20,6 +20,7 @@ use crate::confirm;
 use crate::containment::firewalls::Firewalls;
 use crate::containment::order::Level;
 use crate::containment::route_checks::{self, note_bypasses};
+use crate::containment::switches::Switches;
 use crate::error::{Failure, Reason};
 use crate::local_order_text;
 use crate::notices::print_warnings;
@@ -64,11 +65,15 @@ pub(super) async fn contain(
     let query =
         async |id: String, left| client.describe_containment_with_statements(&id, left).await;
     let firewalls = Firewalls::new(client);
+    let switches = Switches::new(client, &firewalls, &arguments.order.include);
     let follow = async |report: StatedReport| {
         note_bypasses(client, &report.0).await;
         let device = report.0.device.clone();
         let outcome = wait.follow(&query, report).await;
-        outcome.with_firewall(firewall_effect(&firewalls, &guard, &device).await)
+        outcome.with_effects(futures::join!(
+            Box::pin(firewall_effect(&firewalls, &guard, &device)),
+            Box::pin(switches.effect(&device)),
+        ))
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     print_warnings(guard.finish());
@@ -142,11 +147,15 @@ pub(super) async fn revoke(
     let query =
         async |id: String, left| client.describe_containment_with_statements(&id, left).await;
     let firewalls = Firewalls::new(client);
+    let switches = Switches::new(client, &firewalls, &arguments.order.include);
     let follow = async |report: StatedReport| {
         note_bypasses(client, &report.0).await;
         let device = report.0.device.clone();
         let outcome = wait.follow(&query, report).await;
-        outcome.with_firewall(firewall_effect(&firewalls, &guard, &device).await)
+        outcome.with_effects(futures::join!(
+            Box::pin(firewall_effect(&firewalls, &guard, &device)),
+            Box::pin(switches.effect(&device)),
+        ))
     };
     let ordered = each::run(global, client, ids, order_one, follow).await;
     print_warnings(guard.finish());
@@ -199,7 +208,7 @@ pub(super) async fn retire(
 /// As long as the cluster waits for the gateways before it answers an order.
 const FIRST_WAIT: Duration = Duration::from_secs(1);
 
-/// Ends the orders in force for devices. Fails if a box may still apply one.
+/// Ends the orders in force for devices. Fails if a box or a switch may still apply one.
 pub(super) async fn release(
     global: &GlobalOptions,
     client: &Client,
@@ -207,12 +216,26 @@ pub(super) async fn release(
 ) -> Result<(), Failure> {
     let order_one = async |id: &str| Ok(client.release_device(id).await?);
     let firewalls = Firewalls::new(client);
+    let switches = Switches::new(client, &firewalls, &[]);
     let follow = async |device| {
-        let (port, firewall) = Box::pin(firewalls.effects(&device)).await;
+        let ((port, firewall), switch) = futures::join!(
+            Box::pin(firewalls.effects(&device)),
+            Box::pin(switches.effect(&device)),
+        );
+
         let unconfirmed = port.filter(|it| it.state != FirewallState::Applied);
-        let failure = unconfirmed.map(|it| Failure::new(Reason::DEADLINE, it.message));
+        let mut failure = unconfirmed.map(|it| Failure::new(Reason::DEADLINE, it.message));
+        if let Some(effect) = &switch
+            && switches.is_unconfirmed(effect).await
+        {
+            let why = &effect.message;
+            let sentence =
+                format!("it is released, but may still be in the quarantine VLAN: {why}");
+            failure.get_or_insert(Failure::new(Reason::DEADLINE, sentence));
+        }
+
         let report = ReportView::new(device, Some(true), Vec::new());
-        Outcome::ordered(report, failure).with_firewall(firewall)
+        Outcome::ordered(report, failure).with_effects((firewall, switch))
     };
     let released = each::run(global, client, ids, order_one, follow).await;
     if released.is_ok() {
@@ -250,11 +273,17 @@ pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentVie
         futures::join!(client.describe_device(id), client.containment_detail(id));
     let device = device?;
 
+    let firewalls = Firewalls::new(client);
+    let mut switch = None;
+    if device.containment.ordered_ms != 0 && !device.is_retired() {
+        switch = Box::pin(Switches::new(client, &firewalls, &[]).present_effect(&device)).await;
+    }
+
     let mut firewall = None;
     let mut warnings = Vec::new();
     if device.containment.level >= ContainLevel::Restrict && !device.is_retired() {
         let ids = [id.to_owned()];
-        firewall = Box::pin(Firewalls::new(client).effect(&device)).await;
+        firewall = Box::pin(firewalls.effect(&device)).await;
         warnings = match &firewall {
             Some(effect) if effect.is_port_isolated => {
                 route_checks::notes_for_isolated_ports(client, &ids).await
@@ -281,6 +310,7 @@ pub(super) async fn describe(client: &Client, id: &str) -> Result<ContainmentVie
         }
     };
     report.firewall = firewall;
+    report.switch = switch;
     Ok(ContainmentView {
         report,
         containment_history,

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use inventory::containment::at_once;
 use kms_client::Client;
 use segments::FirewallEffect;
+use segments::vlan::SwitchEffect;
 use serde::Serialize;
 
 use super::view::{AnswerView, ReportView};
@@ -32,9 +33,14 @@ impl Outcome {
         }
     }
 
-    pub(super) fn with_firewall(mut self, effect: Option<FirewallEffect>) -> Self {
+    /// With what the order has done in the network.
+    pub(super) fn with_effects(
+        mut self,
+        (firewall, switch): (Option<FirewallEffect>, Option<SwitchEffect>),
+    ) -> Self {
         if let Some(report) = &mut self.report {
-            report.firewall = effect;
+            report.firewall = firewall;
+            report.switch = switch;
         }
         self
     }
@@ -158,26 +164,48 @@ impl From<(String, Outcome)> for OutcomeView {
 
 impl Output for OutcomeList {
     fn text(&self) -> String {
-        let firewall = |of: &Of| match of {
-            Of::Report(report) => report.firewall.as_ref().map(|it| it.message.clone()),
-            Of::Nothing { .. } => None,
+        let effects = |of: &Of| match of {
+            Of::Report(report) => [
+                report.firewall.as_ref().map(|it| it.message.clone()),
+                report.switch.as_ref().map(|it| it.message.clone()),
+            ],
+            Of::Nothing { .. } => [None, None],
         };
-        let columns = 3 + usize::from(self.0.iter().any(|it| firewall(&it.of).is_some()));
-        let mut table = Table::new(&["DEVICE", "CONTAINED", "ORDER", "FIREWALL"][..columns]);
+        let has_effect = |at: &usize| self.0.iter().any(|it| effects(&it.of)[*at].is_some());
+        let shown = Vec::from_iter((0..EFFECT_COLUMNS.len()).filter(has_effect));
+
+        let mut heading = vec!["DEVICE", "CONTAINED", "ORDER"];
+        heading.extend(shown.iter().map(|at| EFFECT_COLUMNS[*at]));
+        let mut table = Table::new(&heading);
         for OutcomeView { of, error } in &self.0 {
             let failed = error
                 .as_ref()
                 .map(|error| format!("failed: {}", error.reason));
             let (device, level, order) = match of {
-                Of::Report(report) => report.cells(),
+                Of::Report(report) => {
+                    // A release has no progress, and is recorded also if a switch does not follow.
+                    let (device, level, order) = report.cells();
+                    let unconfirmed = report.switch.as_ref().and(error.as_ref());
+                    (
+                        device,
+                        level,
+                        order.or(unconfirmed.map(|_| "not confirmed".to_owned())),
+                    )
+                }
                 Of::Nothing { device_id } => (device_id.clone(), "unchanged".to_owned(), None),
             };
-            let [order, firewall] = [order.or(failed), firewall(of)].map(Option::unwrap_or_default);
-            table.row([device, level, order, firewall].into_iter().take(columns));
+            let order = order.or(failed).unwrap_or_default();
+            let effects = effects(of);
+            let effects = shown
+                .iter()
+                .map(|at| effects[*at].clone().unwrap_or_default());
+            table.row([device, level, order].into_iter().chain(effects));
         }
         table.text()
     }
 }
+
+const EFFECT_COLUMNS: [&str; 2] = ["FIREWALL", "SWITCH"];
 
 #[cfg(test)]
 mod tests {

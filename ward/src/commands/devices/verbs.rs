@@ -202,6 +202,9 @@ async fn enroll(client: &Client, arguments: EnrollArguments) -> Result<DeviceVie
             .await?,
         );
     }
+    let declared = [(device.id.as_str(), changes.clone())].into();
+    print_warnings(care::guard_fields(client, &declared).await?);
+
     let device = if replace_revoked {
         let change = care::Change::EnrollAgain {
             device: &device.id,

@@ -12,6 +12,7 @@ use kms_client::model::{
 };
 use routes::flow_policy::plain_order_id;
 use segments::FirewallEffect;
+use segments::vlan::SwitchEffect;
 use serde::Serialize;
 use sys::terminal::visible_value;
 
@@ -34,6 +35,9 @@ pub(super) struct ReportView {
     /// Absent where Ward has no firewall rules. It is no part of `complete`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) firewall: Option<FirewallEffect>,
+    /// Absent where the order concerns no switch. It is no part of `complete` either.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) switch: Option<SwitchEffect>,
 }
 
 impl ReportView {
@@ -52,6 +56,7 @@ impl ReportView {
             progress: device.is_contained().then_some(progress),
             device,
             firewall: None,
+            switch: None,
         }
     }
 
@@ -64,6 +69,7 @@ impl ReportView {
             .iter()
             .flat_map(ProgressView::rows)
             .chain(firewall)
+            .chain(self.switch.iter().map(|it| ("switch", it.message.clone())))
     }
 }
 

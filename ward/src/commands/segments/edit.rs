@@ -15,13 +15,15 @@ use inventory::Stored;
 use inventory::limits::FIELD_BYTES_MAX;
 use ipnet::IpNet;
 use kms_client::Client;
+use segments::care::guard_segment_vlans;
+use segments::vlan::load_settings;
 use segments::{Check, Plan, Segment, Segments, load_declared, load_orders, load_segments};
 
 use super::port;
 use super::site::{Change, Site, accept_losses, find, invalid, rules};
 use crate::duration;
 use crate::error::Failure;
-use crate::notices::print_plain;
+use crate::notices::{print_plain, print_warnings};
 use crate::output::{Format, print};
 
 #[derive(Args, Debug)]
@@ -69,7 +71,7 @@ pub(crate) struct RemoveArguments {
 
 #[derive(Args, Debug)]
 struct Settings {
-    /// The number of its VLAN, for people; 0 for none.
+    /// The number of its VLAN; 0 for none. Switches get it only after `ward vlan assign`.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(..4095))]
     vlan: Option<u32>,
     /// The address of an edge gateway of its devices, not that of its router; may be repeated.
@@ -129,6 +131,7 @@ pub(super) async fn add(
          `ward segment check {name}` shows what enforcing it would block."
     );
     let review = site.review(client, name).await?;
+    site.retain_vlans(client, &review, name).await?;
     site.save(client, format, review, (name, message)).await
 }
 
@@ -169,6 +172,7 @@ pub(super) async fn edit(
     let mut review = site.review(client, name).await?;
     accept_lifted(&review.lifted, arguments.anyway)?;
     accept_losses(&mut review, arguments.anyway)?;
+    site.retain_vlans(client, &review, name).await?;
     site.save(client, format, review, (name, message)).await
 }
 
@@ -226,6 +230,17 @@ pub(super) async fn remove(
         return Err(invalid(sentence));
     }
 
+    if load_settings(client)
+        .await?
+        .value
+        .segments
+        .contains_key(name)
+    {
+        return Err(invalid(format!(
+            "{name} assigns its VLAN; run `ward vlan unassign {name}` first"
+        )));
+    }
+
     match Box::pin(restrictions(client, &valid)).await {
         Ok(lifted) => accept_lifted(&lifted, arguments.anyway)?,
         Err(error) if arguments.anyway || error.reason() == Reason::Denied => print_plain(format!(
@@ -235,6 +250,7 @@ pub(super) async fn remove(
         Err(error) => return Err(error.into()),
     }
 
+    print_warnings(guard_segment_vlans(client, name, &Segment::default()).await?);
     client
         .delete_document(DocumentKind::Segment, name, document.revision)
         .await?;

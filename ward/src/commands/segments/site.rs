@@ -3,7 +3,7 @@
 use common::text::nearest;
 use inventory::{Declared, Snapshot};
 use kms_client::Client;
-use segments::care::{Review, Warnings, refusal, review_segment};
+use segments::care::{Review, Warnings, guard_segment_vlans, refusal, review_segment};
 use segments::{Check, OrderDocuments, Plan, Rules, Segment, Segments, load_orders, load_segments};
 use serde::Serialize;
 use sys::terminal::visible_value;
@@ -61,6 +61,20 @@ impl Site {
             &rules.document.value,
         );
         Ok(Box::pin(review).await?)
+    }
+
+    /// Comes before [`Site::save`] if the segment's networks, models or VLAN may have changed.
+    pub(super) async fn retain_vlans(
+        &self,
+        client: &Client,
+        review: &Review,
+        name: &str,
+    ) -> Result<(), Failure> {
+        refusal(&review.losses)?;
+
+        let segment = &self.segments[name].value;
+        print_warnings(guard_segment_vlans(client, name, segment).await?);
+        Ok(())
     }
 
     /// Stores the segment of a review that has no losses, and prints `message`.

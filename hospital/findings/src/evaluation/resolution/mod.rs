@@ -72,6 +72,7 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::UnusualVolume => alarms::has_ended(case, row),
         Rule::WeakTls => gateways::weak_tls(case, row),
         Rule::WrongSegment => segments::wrong_segment(case, row),
+        Rule::WrongVlan => segments::wrong_vlan(case, row),
         Rule::ZeekNotice => hosts::logged_alert(case, AlertKind::Notice, Source::Zeek),
         // The caller resolves these by their advisory, their host or the nodes' answer.
         Rule::Advisory

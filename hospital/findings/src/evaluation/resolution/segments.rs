@@ -3,6 +3,7 @@
 use common::status::Status;
 use common::time::date;
 use inventory::Row;
+use segments::vlan::describe_port;
 use segments::{Crossing, Plan, Rules};
 
 use super::case::{Case, ended, port_of};
@@ -10,6 +11,7 @@ use crate::evaluation::rules::evidence::is_recent;
 use crate::evaluation::rules::members::Member;
 use crate::evaluation::rules::unused_entry::Usage;
 use crate::evaluation::rules::{old_scan, segment_violation, unused_port, wrong_segment};
+use crate::evaluation::vlans::Position;
 use crate::limits::UNUSED_MS;
 
 pub(super) fn violation(case: &Case<'_>, row: &Row) -> Status {
@@ -105,6 +107,25 @@ pub(super) fn wrong_segment(case: &Case<'_>, row: &Row) -> Status {
             inside.map(|it| format!("Its address {} is in {}.", it.address, it.rules.name));
         ended(reason, "no address of it is known")
     })
+}
+
+pub(super) fn wrong_vlan(case: &Case<'_>, row: &Row) -> Status {
+    let input = case.input;
+    let Some(vlans) = &input.controls.vlans else {
+        return Status::unknown("the collector cannot read the VLANs");
+    };
+
+    match vlans.position(row, input.sessions, &input.snapshot.radius_hosts) {
+        Position::Unknown => Status::unknown("no switch reports its VLAN"),
+        // The last three are findings with another subject.
+        Position::Right(session)
+        | Position::Wrong(session, _)
+        | Position::InQuarantine(session)
+        | Position::Escaped(session) => {
+            let port = describe_port(session);
+            Status::observed_now(format!("It is in VLAN {} at {port}.", session.vlan))
+        }
+    }
 }
 
 /// Whether a host that was not enrolled has left a segment.

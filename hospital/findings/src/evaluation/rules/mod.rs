@@ -36,6 +36,7 @@ pub(super) mod unused_port;
 mod unused_route;
 mod weak_tls;
 pub(super) mod wrong_segment;
+mod wrong_vlan;
 mod zeek_notice;
 
 use collector_api::alarm::AlarmRule;
@@ -83,6 +84,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::UnusedRoute => [unused_route::detect(input), unused_entry::detect(input)].concat(),
         Rule::WeakTls => weak_tls::detect(input),
         Rule::WrongSegment => wrong_segment::detect(input),
+        Rule::WrongVlan => wrong_vlan::detect(input),
         Rule::ZeekNotice => zeek_notice::detect(input),
     }
 }

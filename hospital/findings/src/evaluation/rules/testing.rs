@@ -22,19 +22,25 @@ pub(super) fn detect_in(rule: Rule, snapshot: &Snapshot) -> Vec<String> {
     detect_with(rule, snapshot, &Controls::default())
 }
 
-pub(super) fn detect_with(rule: Rule, snapshot: &Snapshot, controls: &Controls) -> Vec<String> {
-    let input = Input {
+/// Without advisories, decisions, hosts or sessions.
+pub(super) fn input<'a>(snapshot: &'a Snapshot, controls: &'a Controls) -> Input<'a> {
+    Input {
         snapshot,
-        catalog: &Default::default(),
-        identities: &Default::default(),
-        decisions: &Default::default(),
+        catalog: Box::leak(Box::default()),
+        identities: Box::leak(Box::default()),
+        decisions: Box::leak(Box::default()),
         refused: &[],
         is_refused_current: true,
-        disks: &Default::default(),
-        hosts: &Default::default(),
+        disks: Box::leak(Box::default()),
+        hosts: Box::leak(Box::default()),
+        sessions: Box::leak(Box::default()),
         controls,
         now_ms: day(TODAY),
-    };
+    }
+}
+
+pub(super) fn detect_with(rule: Rule, snapshot: &Snapshot, controls: &Controls) -> Vec<String> {
+    let input = input(snapshot, controls);
     let lines = super::detect(rule, &input).into_iter().map(|found| {
         assert!(found.remedy.ends_with('.'), "{}", found.remedy);
         let id = &found.row.id;

@@ -152,6 +152,7 @@ fn a_listed_server_of_the_hospital_is_a_warning_and_no_high_finding() {
         is_refused_current: true,
         disks: &Default::default(),
         hosts: &site.hosts,
+        sessions: &Default::default(),
         controls: &site.controls,
         now_ms: site.now_ms(),
     });

@@ -93,7 +93,7 @@ pub(super) async fn run(
         if let Err(error) = file.mapped.store_mapping(client).await {
             print_plain(format!("the mapping is not kept: {error}"));
         }
-        print_warnings(care::guard_import(client, &plan).await?);
+        print_warnings(care::guard_import(client, &plan, !arguments.no_enroll).await?);
         written = import::apply(client, &declared, &mut plan, !arguments.no_enroll).await;
         if !arguments.no_enroll && plan.with(Outcome::New).count() > 0 {
             backup_wait::warn_if_failing(client).await;
