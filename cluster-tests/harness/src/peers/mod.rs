@@ -7,6 +7,7 @@ pub mod dicom_echo;
 pub mod echo;
 pub mod hl7;
 pub(crate) mod provider;
+pub mod radius;
 pub mod raw_http;
 pub mod recorder;
 pub mod sink;

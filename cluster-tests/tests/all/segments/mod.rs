@@ -1,10 +1,11 @@
-//! Segments with the kernel's nftables in network namespaces, and with Aerleon.
+//! Segments with the kernel's nftables in network namespaces, with Aerleon, and with FreeRADIUS.
 
 #![expect(clippy::unwrap_used, reason = "a test that fails says where")]
 
 mod exports;
 mod port;
 mod router;
+mod vlans;
 
 use cluster_harness::network::namespaces::Network;
 

@@ -28,6 +28,11 @@ impl Device {
     const fn new(id: &'static str, class: &'static str, port: u16) -> Self {
         Self { id, class, port }
     }
+
+    /// The address that it really has, whatever is declared.
+    pub(crate) fn mac(self) -> String {
+        format!("02:00:00:00:00:{:02}", self.port % 100)
+    }
 }
 
 /// What a device exchanges with the server. A route's service has the name of its traffic.
@@ -263,6 +268,8 @@ pub(crate) const CENTER: Ipv4Addr = Ipv4Addr::new(10, 30, 0, 5);
 pub(crate) const SERVER: Ipv4Addr = Ipv4Addr::new(10, 30, 0, 7);
 
 pub(crate) const SEGMENT: &str = "icu";
+
+pub(crate) const QUARANTINE_VLAN: u32 = 666;
 
 /// The network of all [`addresses`].
 pub(crate) const BEDS: &str = "10.21.0.0/24";

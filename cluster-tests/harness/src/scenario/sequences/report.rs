@@ -209,6 +209,12 @@ pub(super) enum Symptom {
     LocalOrderIgnored,
     #[strum(serialize = "a local order stops a device that it does not name")]
     LocalOrderStopsOther,
+    #[strum(serialize = "a critical device gets another VLAN")]
+    VlanChanged,
+    #[strum(serialize = "a device on the switch port of a critical one gets another VLAN")]
+    PortMoved,
+    #[strum(serialize = "a RADIUS host has had to retain a VLAN that the guard has not")]
+    VlanUnguarded,
     #[strum(serialize = "the status is good while the pair serves nothing")]
     StatusGood,
     #[strum(serialize = "a flow fails although it has a working path")]

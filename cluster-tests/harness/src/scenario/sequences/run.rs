@@ -152,6 +152,10 @@ impl Sequence for TrafficSequence {
             violations.extend(Care::check_replacement(&mut self.world, &self.model)?);
         } else if step.kind == Kind::IsolateLocally {
             violations = self.care.check_local_order(&self.world, step)?;
+        } else if step.kind == Kind::AddRadius {
+            self.world.add_radius(&self.model);
+        } else if step.kind == Kind::Plug {
+            self.world.plug(step.argument(0), step.argument(1));
         } else if let Some(fault) = Fault::of(step) {
             violations = self
                 .care
@@ -175,6 +179,7 @@ impl Sequence for TrafficSequence {
             after: &self.model,
         };
         violations.extend(self.care.check(&self.world, &change)?);
+        violations.extend(self.care.check_vlans(&mut self.world, &change)?);
         self.wait_for_observations();
 
         Ok(Record {

@@ -144,6 +144,20 @@ pub enum Kind {
     Firewall,
     #[strum(serialize = "server-away")]
     ServerAway,
+    /// A RADIUS host joins, and stays. The devices in service get their MAC addresses declared.
+    #[strum(serialize = "add-radius")]
+    AddRadius,
+    /// A device is plugged into a switch port, which others may have too.
+    #[strum(serialize = "plug")]
+    Plug,
+    #[strum(serialize = "vlan assign")]
+    VlanAssign,
+    #[strum(serialize = "vlan unassign")]
+    VlanUnassign,
+    #[strum(serialize = "vlan remove")]
+    VlanRemove,
+    #[strum(serialize = "vlan quarantine")]
+    VlanQuarantine,
     /// A step at the bed with a box.
     #[strum(serialize = "inline")]
     Inline(Action),
@@ -197,6 +211,8 @@ impl Kind {
                 | Self::FailCore
                 | Self::Firewall
                 | Self::ServerAway
+                | Self::AddRadius
+                | Self::Plug
                 | Self::Inline(_)
         )
     }
@@ -209,6 +225,8 @@ impl Kind {
             &["gateway reload"]
         } else if self == Self::FailCore {
             &["service check"]
+        } else if self == Self::AddRadius {
+            &["vlan setup", "vlan register", "vlan follow"]
         } else {
             &[]
         }

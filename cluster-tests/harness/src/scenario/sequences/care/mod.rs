@@ -9,6 +9,7 @@ mod local_order;
 mod losses;
 mod outage;
 mod paths;
+mod vlans;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +20,7 @@ pub(super) use self::outage::wait_for_good_status;
 use super::inline::Stream;
 use super::layout::{Edge, Flow};
 use super::report::{Inconclusive, Symptom, Violation};
-use super::world::World;
+use super::world::{Vlans, World};
 
 #[derive(Default)]
 pub(super) struct Care {
@@ -29,6 +30,8 @@ pub(super) struct Care {
     pub(super) required_count: usize,
     /// The box's streams whose loss was reported. They count again once they have arrived.
     lost_streams: Vec<Stream>,
+    /// What the RADIUS host has answered after the last step.
+    vlans: Option<Vlans>,
 }
 
 impl Care {

@@ -133,6 +133,10 @@ fn weight(kind: Kind) -> usize {
         Kind::Forbid | Kind::IsolateLocally => 3,
         Kind::ReplaceGateway | Kind::ReplaceCore | Kind::Firewall | Kind::ServerAway => 1,
         Kind::AddCore => 8,
+        Kind::AddRadius => 24,
+        Kind::VlanAssign => 10,
+        Kind::Plug | Kind::VlanQuarantine => 5,
+        Kind::VlanUnassign | Kind::VlanRemove => 2,
         Kind::FailCore => 3,
         Kind::Inline(action) => INLINE_FACTOR * inline_weight(action),
         Kind::Keys(KeyAction::Command(command)) => command_weight(command),
@@ -200,6 +204,7 @@ const PREREQUISITES: &[Kind] = &[
     Kind::RouteAdd,
     Kind::SegmentAdd,
     Kind::CaseOpen,
+    Kind::VlanAssign,
     Kind::Inline(Action::RouteAdd),
     Kind::Inline(Action::Begin),
     Kind::Inline(Action::Release),
@@ -214,7 +219,7 @@ const PREREQUISITES: &[Kind] = &[
     Kind::Keys(KeyAction::Event(Event::EnrolCore)),
 ];
 
-const LATER_KINDS: [Kind; 9] = [
+const LATER_KINDS: [Kind; 15] = [
     Kind::CloneGateway,
     Kind::Forbid,
     Kind::ReplaceGateway,
@@ -224,6 +229,12 @@ const LATER_KINDS: [Kind; 9] = [
     Kind::FailCore,
     Kind::Firewall,
     Kind::ServerAway,
+    Kind::AddRadius,
+    Kind::Plug,
+    Kind::VlanAssign,
+    Kind::VlanUnassign,
+    Kind::VlanRemove,
+    Kind::VlanQuarantine,
 ];
 
 /// CI runs lower seeds for the steps that they draw, and one more kind would change all of those.

@@ -21,6 +21,10 @@ pub(crate) struct DeviceState {
     pub(crate) included: Vec<String>,
     /// Whether Ward's inventory has shown it at its present address.
     pub(crate) is_observed: bool,
+    /// Whether the MAC address that is declared for it is its own.
+    pub(crate) has_declared_mac: bool,
+    /// The switch port that it was last plugged into.
+    pub(crate) switch_port: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,6 +54,8 @@ impl DeviceState {
             order: None,
             included: Vec::new(),
             is_observed: false,
+            has_declared_mac: false,
+            switch_port: None,
         }
     }
 
@@ -86,6 +92,7 @@ impl DeviceState {
             // The criticality stays, as Ward may pass it on to the new device.
             self.order = None;
             self.is_observed = false;
+            self.has_declared_mac = false;
         }
 
         self.enrolment = Enrolment::InService;
@@ -96,6 +103,13 @@ impl DeviceState {
         if let Some(criticality) = step.value("--criticality") {
             self.declare(criticality);
         }
+        if let Some(mac) = step.value("--mac") {
+            self.declare_mac(mac);
+        }
+    }
+
+    pub(super) fn declare_mac(&mut self, mac: &str) {
+        self.has_declared_mac = self.enrolment == Enrolment::InService && mac == self.device.mac();
     }
 
     pub(super) fn declare(&mut self, criticality: &str) {

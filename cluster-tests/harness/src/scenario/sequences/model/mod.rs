@@ -28,6 +28,7 @@ pub(crate) struct Model {
     /// The addresses that a device under an order has declared at any time.
     pub(crate) contained_addresses: BTreeSet<Ipv4Addr>,
     pub(crate) has_second_core: bool,
+    pub(crate) has_radius: bool,
     /// The services that name the first core, and no other.
     pub(crate) first_core_services: BTreeSet<Traffic>,
     pub(crate) inline: InlineState,
@@ -48,6 +49,7 @@ impl Model {
             case_has_orders: false,
             contained_addresses: BTreeSet::new(),
             has_second_core: false,
+            has_radius: false,
             first_core_services: BTreeSet::new(),
             inline: InlineState::new(),
         }
@@ -117,6 +119,11 @@ impl Model {
             Kind::Address => self.change_address(step),
             Kind::ServiceEdit | Kind::ServiceRemove => self.change_service(step),
             Kind::AddCore => self.has_second_core = true,
+            Kind::AddRadius => self.add_radius(),
+            Kind::Plug => self.update(id, |state| {
+                state.switch_port = Some(step.argument(1).to_owned())
+            }),
+            Kind::VlanAssign | Kind::VlanUnassign | Kind::VlanRemove | Kind::VlanQuarantine => {}
             Kind::ReplaceCore | Kind::FailCore | Kind::Firewall | Kind::ServerAway => {}
             Kind::ServiceAdd => {}
             Kind::SegmentEdit | Kind::DiscoveryImport | Kind::Outage | Kind::CloneGateway => {}
@@ -132,6 +139,9 @@ impl Model {
     pub(crate) fn apply_refused(&mut self, step: &Step) {
         if step.kind == Kind::DeviceImport {
             self.lower_by_import(step);
+            for row in step.rows().filter(|row| row.len() == 2) {
+                self.update(row[0], |state| state.has_declared_mac = false);
+            }
         } else if step.kind == Kind::CaseContain {
             self.contain_case(step);
             self.note_contained_addresses();
@@ -148,6 +158,14 @@ impl Model {
         let of_class = self.classes.get(state.device.class);
 
         state.criticality.as_ref().or(of_class).map(String::as_str)
+    }
+
+    fn add_radius(&mut self) {
+        self.has_radius = true;
+
+        for state in &mut self.devices {
+            state.declare_mac(&state.device.mac());
+        }
     }
 
     fn note_contained_addresses(&mut self) {
@@ -173,6 +191,12 @@ impl Model {
         for row in step.rows() {
             if let [id, _category, "Yes"] = row[..] {
                 self.update(id, |state| state.declare(MOST_CRITICAL));
+            }
+            // Ward may skip a row whose address another device has.
+            if let [id, mac] = row[..] {
+                self.update(id, |state| {
+                    state.has_declared_mac &= mac == state.device.mac()
+                });
             }
         }
     }

@@ -9,6 +9,7 @@ mod install;
 mod network;
 mod paths;
 mod probes;
+mod radius;
 mod receivers;
 mod status;
 
@@ -21,6 +22,8 @@ use tempfile::TempDir;
 pub(super) use self::commands::{Outcome, may_be_stored};
 use self::cores::SecondCore;
 use self::inline::Bed;
+use self::radius::Radius;
+pub(super) use self::radius::Vlans;
 use self::receivers::Receivers;
 use super::layout::{MEMBERS, Part};
 use super::step::Topic;
@@ -46,7 +49,9 @@ impl Setup {
     /// What [`Self::is_possible`] tests.
     pub fn needs(topic: Topic) -> &'static str {
         match topic {
-            Topic::Traffic => "root, iproute2, nftables, keepalived, curl and systemctl",
+            Topic::Traffic => {
+                "root, iproute2, nftables, keepalived, FreeRADIUS, curl and systemctl"
+            }
             Topic::Keys => "root, loop devices, e2fsprogs, bindfs and faketime",
             Topic::Access => "root, faketime, unshare, setpriv, openssl and curl",
         }
@@ -60,6 +65,7 @@ impl Setup {
                 has("nft")
                     && has("systemctl")
                     && keepalived::is_installed()
+                    && crate::peers::radius::is_installed()
                     && Network::is_possible()
             }
             Topic::Keys => {
@@ -93,6 +99,8 @@ pub(super) struct World {
     receivers: Receivers,
     /// From the first step at the box on.
     bed: Option<Bed>,
+    /// From the step `add-radius` on.
+    radius: Option<Radius>,
     network: Network,
     tool: Tool,
     keepalived_file: PathBuf,
@@ -113,6 +121,7 @@ impl World {
             filtering_hosts: BTreeSet::new(),
             receivers: Receivers::start(&network),
             bed: None,
+            radius: None,
             network,
             tool: Tool {
                 program: std::path::absolute(&setup.ward).expect("a path"),

@@ -2,6 +2,7 @@
 
 mod faults;
 mod inline;
+mod vlans;
 
 use fastrand::Rng;
 use strum::IntoEnumIterator;
@@ -29,6 +30,10 @@ impl<'a> Arguments<'a> {
     pub(super) fn draw(&mut self, kind: Kind) -> Option<String> {
         let model = self.model;
         let segment = model.segment.as_ref();
+
+        if let Some(arguments) = self.with_macs(kind) {
+            return Some(arguments);
+        }
 
         match kind {
             Kind::RouteAdd => self.route_add(),
@@ -77,6 +82,11 @@ impl<'a> Arguments<'a> {
             Kind::FailCore => self.fail_core(),
             Kind::Firewall => self.firewall(),
             Kind::ServerAway => self.server_away(),
+            Kind::AddRadius => (!model.has_radius).then(String::new),
+            Kind::Plug => self.plug(),
+            Kind::VlanAssign | Kind::VlanUnassign => self.vlan_assign(),
+            Kind::VlanRemove => self.id(|_| model.has_radius),
+            Kind::VlanQuarantine => self.vlan_quarantine(),
             Kind::Inline(action) => self.inline(action),
             Kind::Keys(_) | Kind::Access(_) => None,
         }
@@ -272,6 +282,9 @@ impl<'a> Arguments<'a> {
         }
         if self.one_in(2) {
             text += &repeated("--gateway", [Edge::Pair.address()]);
+        }
+        if self.model.has_radius {
+            text += &repeated("--vlan", self.one_of([20, 20, 21]));
         }
         Some(text)
     }
