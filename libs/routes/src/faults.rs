@@ -19,8 +19,9 @@ pub const ADOPTION_FAILED: &str = "ADOPTION_FAILED";
 /// copy catches up by itself.
 pub const ARCHIVE_COPY_FAILING: &str = "ARCHIVE_COPY_FAILING";
 
-/// The archive has lost a segment or a file of data keys, or one is damaged. Destroy no key version
-/// until you have copied the files back, or accepted their loss with `ward store accept`.
+/// The archive has lost a segment, its ledger or a file of data keys, or one is damaged. The core
+/// goes on archiving. Destroy no key version until you have copied the files back, or accepted
+/// their loss with `ward store accept`.
 pub const ARCHIVE_DAMAGED: &str = "ARCHIVE_DAMAGED";
 
 /// A `capacity_gib` is used up. A full archive deletes nothing to make room.
