@@ -46,7 +46,7 @@
 //! * `ward cluster revoke-gateway` and `confirm-gateway-off`: `gateway_revocation.rs`
 //! * Which audit logs a command reads: `audit_logs.rs`
 //! * A router that follows the segments: `commands/segments/follow.rs`
-//! * A RADIUS host that follows the VLANs: `radius/`
+//! * A RADIUS host that follows the VLANs: `radius/`; what both followers share: `following.rs`
 //! * Importing scans and sensors' logs: `sightings/`; following a log: `sightings/follow.rs`
 //! * The agent's options and token file: `commands/agent/`
 //! * The demo: `demo/`
@@ -76,6 +76,7 @@ mod error;
 mod field_options;
 mod file_routes;
 mod first_node;
+mod following;
 mod gateway_revocation;
 mod gateway_socket;
 mod grant;

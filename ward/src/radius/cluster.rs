@@ -1,4 +1,4 @@
-//! Reads the cluster for the follower, and sends its reports to the collector.
+//! Reads the cluster for the follower.
 //!
 //! Each reading is an audit record. So changes of devices are watched, only the settings are read
 //! often, and the rest every 30 seconds.
@@ -7,15 +7,15 @@ use std::convert::Infallible;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use collector_api::{CollectorClient, v1};
 use common::error::Error;
 use kms_client::Client;
-use kms_client::model::WatchEventKind;
 use segments::limits::ORDER_DECISION_WAIT;
 use segments::load_orders;
 use segments::vlan::{Assignments, VlanSite, load_settings};
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
+
+use crate::following::watch_devices;
 
 /// What the cluster demands.
 pub(super) struct Demands {
@@ -104,53 +104,7 @@ async fn read_if_changed(
     }))
 }
 
-async fn watch_devices(client: &Client, changes: &Notify) -> Infallible {
-    let mut watch = client.watch();
-
-    loop {
-        match watch.next().await.kind {
-            WatchEventKind::Resync | WatchEventKind::DeviceChanged(_) => changes.notify_one(),
-            WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
-        }
-    }
-}
-
-/// The collector, which is looked up again after a failure, since it may have moved.
-pub(super) struct Reporter<'a> {
-    client: &'a Client,
-    collector: Option<CollectorClient>,
-}
-
-impl<'a> Reporter<'a> {
-    pub(super) fn new(client: &'a Client) -> Self {
-        Self {
-            client,
-            collector: None,
-        }
-    }
-
-    pub(super) async fn send(
-        &mut self,
-        request: v1::ReportRadiusRequest,
-    ) -> Result<v1::ReportRadiusResponse, Error> {
-        let collector = match self.collector.take() {
-            Some(collector) => collector,
-            None => {
-                let endpoint = self.client.collector_endpoint().await?;
-                let endpoint = endpoint.ok_or_else(|| Error::invalid("none is registered"))?;
-                inventory::collector_client(self.client, &endpoint)?
-            }
-        };
-
-        let sent = collector.report_radius(request);
-        let answer = inventory::within(&collector, COLLECTOR_WAIT, sent).await?;
-        self.collector = Some(collector);
-        Ok(answer)
-    }
-}
-
 /// Orders that come together are read together.
 const PAUSE_MIN: Duration = Duration::from_millis(300);
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(4);
 const FULL_INTERVAL: Duration = Duration::from_secs(30);
-const COLLECTOR_WAIT: Duration = Duration::from_secs(10);

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use collector_api::CollectorClient;
 use collector_api::v1::{RadiusHost, ReportRadiusRequest, SwitchSession};
 use futures::future::{join_all, pending};
 use futures::{StreamExt, stream};
@@ -19,13 +20,14 @@ use segments::vlan::{Mac, Quarantine};
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-use super::cluster::{Demands, Reading, Reporter, read_cluster};
+use super::cluster::{Demands, Reading, read_cluster};
 use super::entries::{Answer, Answers, EntriesFile};
 use super::server::Server;
 use super::settings::{Folder, Settings, Switch};
 use super::state::State;
 use super::switch::{SwitchAnswer, disconnect};
 use crate::error::Failure;
+use crate::following::Reporter;
 
 /// Fails only at its start. FreeRADIUS goes on with the last entries when this ends.
 pub(crate) async fn follow(
@@ -323,7 +325,6 @@ impl Follower<'_> {
     async fn send_reports(&self, client: &Client) -> Infallible {
         let mut reporter = Reporter::new(client);
         let mut needs_all = true;
-        let mut has_failed = false;
         let mut last: Option<(RadiusHost, Instant)> = None;
 
         loop {
@@ -340,18 +341,13 @@ impl Follower<'_> {
             last = Some((host.clone(), sys::clock::monotonic()));
 
             let request = self.shared.borrow_mut().request(host, needs_all);
-            let sent = reporter.send(request).await;
-            if let Some(error) = sent.as_ref().err().filter(|_| !has_failed) {
-                tracing::warn!("the collector does not know this host's state: {error}");
-            }
-            has_failed = sent.is_err();
-            needs_all = sent
-                .as_ref()
-                .map_or(true, |answer| answer.needs_all_sessions);
+            let report = async |collector: &CollectorClient| collector.report_radius(request).await;
+            let answer = reporter.send("this host's state", report).await;
+            let has_failed = answer.is_none();
+            needs_all = answer.as_ref().is_none_or(|it| it.needs_all_sessions);
 
-            self.shared
-                .borrow_mut()
-                .note_ports(sent.ok().map(|answer| answer.shared_ports));
+            let shared_ports = answer.map(|answer| answer.shared_ports);
+            self.shared.borrow_mut().note_ports(shared_ports);
             if is_awaited {
                 self.has_exchanged.notify_waiters();
             }

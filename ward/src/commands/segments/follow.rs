@@ -16,7 +16,7 @@ use common::networks::parse_network;
 use inventory::Declared;
 use ipnet::IpNet;
 use kms_client::Client;
-use kms_client::model::{ContainLevel, WatchEventKind};
+use kms_client::model::ContainLevel;
 use net::identity::SpiffeId;
 use segments::limits::ORDER_DECISION_WAIT;
 use segments::{OrderDocuments, Plan, Segments, load_declared, load_orders, load_segments, nft};
@@ -26,6 +26,7 @@ use tokio::time::{sleep, timeout};
 
 use super::site::invalid;
 use crate::error::Failure;
+use crate::following::{Reporter, watch_devices};
 use crate::host::firewall::SegmentTable;
 use crate::output::{Format, Output, print};
 
@@ -60,7 +61,7 @@ pub(super) async fn run(client: &Client, arguments: &FollowArguments) -> Result<
     let (reports, latest) = watch::channel(None);
     let never = tokio::select! {
         never = Box::pin(follower.follow(&orders, &reports)) => never,
-        never = Box::pin(watch_orders(client, &orders)) => never,
+        never = Box::pin(watch_devices(client, &orders)) => never,
         never = Box::pin(send_reports(client, latest)) => never,
         never = Box::pin(client.renewal_loop()) => never,
     };
@@ -222,53 +223,22 @@ fn cutting_orders(declared: &Declared) -> BTreeSet<(&str, u64)> {
         .collect()
 }
 
-async fn watch_orders(client: &Client, orders: &Notify) -> Infallible {
-    let mut watch = client.watch();
-    loop {
-        match watch.next().await.kind {
-            WatchEventKind::Resync | WatchEventKind::DeviceChanged(_) => orders.notify_one(),
-            WatchEventKind::KeyChanged(_) | WatchEventKind::Heartbeat { .. } => {}
-        }
-    }
-}
-
 /// Apart from loading, so that no order waits for the collector.
 async fn send_reports(
     client: &Client,
     mut latest: watch::Receiver<Option<v1::Firewall>>,
 ) -> Infallible {
-    let mut collector = None;
-    let mut was_sent = true;
+    let mut reporter = Reporter::new(client);
+
     while latest.changed().await.is_ok() {
         let request = v1::ReportFirewallRequest {
             firewall: latest.borrow_and_update().clone(),
         };
-        let sent = send(client, &mut collector, request).await;
-        if let Some(error) = sent.as_ref().err().filter(|_| was_sent) {
-            tracing::warn!("the collector does not know this firewall's rules: {error}");
-        }
-        was_sent = sent.is_ok();
+
+        let report = async |collector: &CollectorClient| collector.report_firewall(request).await;
+        reporter.send("this firewall's rules", report).await;
     }
     std::future::pending().await
-}
-
-async fn send(
-    client: &Client,
-    known: &mut Option<CollectorClient>,
-    request: v1::ReportFirewallRequest,
-) -> Result<(), Error> {
-    // After a failure it is looked up again, since it may have moved.
-    let collector = match known.take() {
-        Some(collector) => collector,
-        None => {
-            let endpoint = client.collector_endpoint().await?;
-            let endpoint = endpoint.ok_or_else(|| Error::invalid("none is registered"))?;
-            inventory::collector_client(client, &endpoint)?
-        }
-    };
-    collector.report_firewall(request).await?;
-    *known = Some(collector);
-    Ok(())
 }
 
 #[derive(Args, Debug)]
