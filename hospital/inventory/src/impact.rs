@@ -18,6 +18,7 @@ use crate::field::{Field, MOST_CRITICAL, needs_naming};
 use crate::limits::{IMPACT_COLLECTOR_WAIT, IMPACT_DESCRIBED_MAX};
 use crate::notice::Notice;
 use crate::observed::{Observed, within};
+use crate::radius::quarantine_vlan;
 use crate::row::{Protection, Row, RowRoute};
 use crate::snapshot::{Snapshot, read_both};
 
@@ -27,10 +28,12 @@ pub struct Impact {
     pub stops: Vec<String>,
     /// The services that it can still reach.
     pub continues: Vec<String>,
-    /// Its peers past Ward, which only a firewall can stop.
+    /// Its peers past Ward, which only a firewall or a switch can stop.
     pub past_ward: Vec<String>,
     /// The firewalls that follow an address of its routes, and so carry the order out too.
     pub firewalls: Vec<String>,
+    /// The VLAN to which its switch is to move it; 0 for none, and `None` if that is not known.
+    pub quarantine_vlan: Option<u32>,
     /// Its criticality, or empty.
     pub criticality: String,
     /// Whom to call, or empty.
@@ -43,8 +46,14 @@ pub struct Impact {
 }
 
 impl Impact {
+    /// `quarantine_vlan` is as [`quarantine_vlan`] returns it.
     #[must_use]
-    pub fn of(row: &Row, order: &ContainOrder, firewalls: &[v1::Firewall]) -> Self {
+    pub fn of(
+        row: &Row,
+        order: &ContainOrder,
+        firewalls: &[v1::Firewall],
+        quarantine_vlan: Option<u32>,
+    ) -> Self {
         let through = row.peers.iter().filter(|it| it.conversation.is_some());
         let routed = row.routes.iter().map(|route| &route.service);
         let routed = routed.chain(row.reverse_routes.iter().map(|it| &it.route.service));
@@ -63,11 +72,16 @@ impl Impact {
             |it: &&v1::Firewall| it.reporting && addresses.iter().any(|ip| covers(it, *ip));
         let firewalls = firewalls.iter().filter(|_| cuts).filter(follows);
         let matters = row.criticality == MOST_CRITICAL || !row.contact.is_empty();
+
+        let macs = [Field::Mac, Field::OtherMacs].map(|field| row.declared.get(field));
+        let may_move = order.level >= ContainLevel::Isolate && macs != ["", ""];
+
         let mut impact = Self {
             stops,
             continues,
             past_ward: past_ward.map(crate::row::Peer::label).collect(),
             firewalls: firewalls.map(|it| it.id.clone()).collect(),
+            quarantine_vlan: if may_move { quarantine_vlan } else { Some(0) },
             criticality: row.criticality.clone(),
             contact: row.contact.clone(),
             needs_confirmation: cuts && matters,
@@ -85,8 +99,10 @@ impl Impact {
         order: &ContainOrder,
     ) -> Result<(BTreeMap<String, Self>, Vec<Notice>), Error> {
         let ports = tokio::time::timeout(IMPACT_COLLECTOR_WAIT, Box::pin(filtered_ports(client)));
-        let (snapshot, ports) =
-            futures::join!(Box::pin(Snapshot::load_for_order(client, ids)), ports);
+        let vlan = Box::pin(quarantine_vlan(client));
+        let (snapshot, ports, vlan) =
+            futures::join!(Box::pin(Snapshot::load_for_order(client, ids)), ports, vlan);
+
         let mut snapshot = snapshot?;
         let ports = ports.unwrap_or_default();
         for row in &mut snapshot.rows {
@@ -96,7 +112,12 @@ impl Impact {
         let ids: BTreeSet<_> = ids.iter().collect();
         let rows = snapshot.rows.iter();
         let rows = rows.filter(|row| row.is_in_service() && ids.contains(&row.id));
-        let impacts = rows.map(|row| (row.id.clone(), Self::of(row, order, &snapshot.firewalls)));
+        let impacts = rows.map(|row| {
+            (
+                row.id.clone(),
+                Self::of(row, order, &snapshot.firewalls, vlan),
+            )
+        });
         Ok((impacts.collect(), snapshot.notices))
     }
 
@@ -129,31 +150,7 @@ impl Impact {
         if !self.continues.is_empty() {
             sentences.push(format!("It still reaches {}.", self.continues.join(", ")));
         }
-        let peers = first_of(&self.past_ward, 3);
-        if row.is_port_filtered && level >= ContainLevel::Isolate {
-            sentences.push(
-                "Its box drops all its other traffic too, also alarms to a central station."
-                    .to_owned(),
-            );
-        } else if row.is_port_filtered {
-            sentences.push("Its box drops what its segment does not permit.".to_owned());
-        } else if !self.firewalls.is_empty() {
-            let ids = self.firewalls.join(", ");
-            let drops = drops(level);
-            sentences.push(format!(
-                "The firewall {ids} {drops}, unless another device has its address."
-            ));
-            let named = row.routes.iter().flat_map(|route| &route.from);
-            let named: Vec<_> = named.filter_map(|it| single_address(it)).collect();
-            let used = current_addresses(row, row.last_seen_ms).into_iter();
-            sentences.extend(used.filter(|it| !named.contains(it)).map(|address| {
-                format!("Traffic from its address {address}, which no route names, does not stop.")
-            }));
-            sentences
-                .extend((!peers.is_empty()).then(|| format!("Past Ward it talks to {peers}.")));
-        } else if !peers.is_empty() {
-            sentences.push(format!("Its traffic past Ward, to {peers}, does not stop."));
-        }
+        sentences.extend(self.other_traffic(row, level));
         sentences.push(match (&*row.contact, row.declared.get(Field::Owner)) {
             ("", "") => "It has no clinical contact.".to_owned(),
             ("", owner) => format!("It has no clinical contact; its owner is {owner}."),
@@ -161,6 +158,64 @@ impl Impact {
         });
         sentences
     }
+
+    /// What becomes of the traffic that passes no gateway.
+    fn other_traffic(&self, row: &Row, level: ContainLevel) -> Vec<String> {
+        if row.is_port_filtered {
+            let sentence = if level >= ContainLevel::Isolate {
+                "Its box drops all its other traffic too, also alarms to a central station."
+            } else {
+                "Its box drops what its segment does not permit."
+            };
+            return vec![sentence.to_owned()];
+        }
+
+        let mut sentences = Vec::new();
+        if !self.firewalls.is_empty() {
+            let ids = self.firewalls.join(", ");
+            let drops = drops(level);
+            sentences.push(format!(
+                "The firewall {ids} {drops}, unless another device has its address."
+            ));
+        }
+
+        match self.quarantine_vlan {
+            Some(0) if self.firewalls.is_empty() => {}
+            Some(0) => sentences.extend(unnamed_addresses(row)),
+            Some(vlan) => sentences.push(format!(
+                "It gets the quarantine VLAN {vlan} unless it is left out, and there loses all its \
+                 other traffic, also alarms to a central station."
+            )),
+            None => sentences.push(
+                "Whether it gets a quarantine VLAN, and so loses all its other traffic, could not \
+                 be read."
+                    .to_owned(),
+            ),
+        }
+
+        let peers = first_of(&self.past_ward, 3);
+        let may_stop = !sentences.is_empty();
+        sentences.extend((!peers.is_empty()).then(|| {
+            if may_stop {
+                format!("Past Ward it talks to {peers}.")
+            } else {
+                format!("Its traffic past Ward, to {peers}, does not stop.")
+            }
+        }));
+        sentences
+    }
+}
+
+/// A sentence for each address that a firewall does not know to be the device's.
+fn unnamed_addresses(row: &Row) -> Vec<String> {
+    let named = row.routes.iter().flat_map(|route| &route.from);
+    let named = Vec::from_iter(named.filter_map(|it| single_address(it)));
+
+    let used = current_addresses(row, row.last_seen_ms).into_iter();
+    let sentences = used.filter(|it| !named.contains(it)).map(|address| {
+        format!("Traffic from its address {address}, which no route names, does not stop.")
+    });
+    sentences.collect()
 }
 
 impl Snapshot {

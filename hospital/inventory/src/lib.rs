@@ -21,6 +21,7 @@
 //! * The gateways' verdicts on whether its routes deliver: `route_verdict.rs`
 //! * Whether a route's audited rules can be enforced: `rule_audit.rs`
 //! * What stops when a device is contained: `impact.rs`
+//! * Reading the settings of VLANs: `radius.rs`
 //! * Planned absences: `edit.rs`
 //! * Importing a list: `import/`; what its statuses mean: `import/status.rs`
 //! * Exporting the inventory: `export/`
@@ -58,6 +59,7 @@ mod port_mode;
 mod profile;
 mod protection;
 mod query;
+pub mod radius;
 mod refusals;
 mod route_verdict;
 mod row;

@@ -80,6 +80,9 @@ pub const SAME_REFUSAL_MS: u64 = 2 * 60 * 1_000;
 /// How long a containment at a terminal waits for the collector.
 pub const IMPACT_COLLECTOR_WAIT: Duration = Duration::from_millis(400);
 
+/// How long the preview of an isolation waits for the number of the quarantine VLAN.
+pub const IMPACT_SETTINGS_WAIT: Duration = Duration::from_secs(2);
+
 /// Devices of one order that are asked of the collector one by one.
 pub const IMPACT_DESCRIBED_MAX: usize = 32;
 

@@ -3,10 +3,12 @@
 
 use std::time::{Duration, Instant};
 
+use inventory::containment::at_once;
 use kms_client::Client;
-use kms_client::model::Device;
+use kms_client::model::{ContainLevel, Device};
 use segments::vlan::{
-    RadiusSettings, SwitchEffect, SwitchState, lasting_switch_effect, load_settings, switch_effect,
+    RadiusSettings, SwitchEffect, SwitchState, lasting_switch_effect, load_settings,
+    may_concern_switches, switch_effect, unread_switch_effect,
 };
 use tokio::sync::OnceCell;
 use tokio::time::{sleep, timeout};
@@ -19,8 +21,8 @@ pub(crate) struct Switches<'a> {
     client: &'a Client,
     /// It reads the collector's status, which has the RADIUS hosts too.
     firewalls: &'a Firewalls<'a>,
-    /// With the time at which they were read.
-    settings: OnceCell<(Option<RadiusSettings>, Instant)>,
+    /// `None` if the cluster has not answered. With the time at which they were read.
+    settings: OnceCell<Option<(RadiusSettings, Instant)>>,
     /// Whether the command names further devices, of which RADIUS hosts learn after the order.
     has_included: bool,
 }
@@ -41,7 +43,12 @@ impl<'a> Switches<'a> {
 
     /// Waits some seconds for RADIUS hosts and switches. `None` if the order concerns no switch.
     pub(crate) async fn effect(&self, device: &Device) -> Option<SwitchEffect> {
-        let (settings, began) = self.settings().await?;
+        if !may_concern_switches(&device.containment) {
+            return None;
+        }
+        let Some((settings, began)) = self.settings(SWITCH_WAIT).await else {
+            return unread_switch_effect(&device.containment);
+        };
         let mut requested_at = None;
 
         loop {
@@ -69,9 +76,25 @@ impl<'a> Switches<'a> {
         }
     }
 
+    /// As [`Switches::effect`], for those of these devices whose orders concern a switch.
+    pub(crate) async fn effects<'d>(
+        &self,
+        devices: &[&'d Device],
+    ) -> Vec<(&'d Device, SwitchEffect)> {
+        let calls = devices.iter().map(|device| Box::pin(self.effect(device)));
+        let effects = at_once(calls.collect()).await;
+
+        let all = devices.iter().zip(effects);
+        all.filter_map(|(device, effect)| Some((*device, effect?)))
+            .collect()
+    }
+
     /// What is known now, of an order that may be old.
     pub(crate) async fn present_effect(&self, device: &Device) -> Option<SwitchEffect> {
-        let (settings, _) = self.settings().await?;
+        let Some((settings, _)) = self.settings(CLUSTER_WAIT).await else {
+            let is_isolated = device.containment.level >= ContainLevel::Isolate;
+            return unread_switch_effect(&device.containment).filter(|_| is_isolated);
+        };
         let reports = self.firewalls.radius_hosts(settings).await;
 
         lasting_switch_effect(
@@ -85,21 +108,27 @@ impl<'a> Switches<'a> {
     /// Whether a released device may still be in the quarantine VLAN although Ward should have
     /// moved it.
     pub(crate) async fn is_unconfirmed(&self, effect: &SwitchEffect) -> bool {
-        let settings = self.settings().await;
-        let has_hosts = settings.is_some_and(|(settings, _)| !settings.hosts.is_empty());
+        let settings = self.settings(SWITCH_WAIT).await;
+        let may_have_hosts = settings.is_none_or(|(settings, _)| !settings.hosts.is_empty());
 
-        has_hosts && effect.state < SwitchState::Requested && !effect.is_unplugged
+        may_have_hosts && effect.state < SwitchState::Requested && !effect.is_unplugged
     }
 
-    async fn settings(&self) -> Option<(&RadiusSettings, Instant)> {
+    async fn settings(&self, wait: Duration) -> Option<&(RadiusSettings, Instant)> {
         let read = async || {
-            let read = timeout(CLUSTER_WAIT, Box::pin(load_settings(self.client))).await;
-            let settings = read.ok().and_then(Result::ok).map(|stored| stored.value);
-            (settings, sys::clock::monotonic())
+            let settings = match timeout(wait, Box::pin(load_settings(self.client)))
+                .await
+                .ok()?
+            {
+                Ok(stored) => stored.value,
+                Err(error) if error.reason().may_pass() => return None,
+                // Older nodes have none, and an application need not be permitted to read them.
+                Err(_) => RadiusSettings::default(),
+            };
+            Some((settings, sys::clock::monotonic()))
         };
 
-        let (settings, read_at) = self.settings.get_or_init(read).await;
-        Some((settings.as_ref()?, *read_at))
+        self.settings.get_or_init(read).await.as_ref()
     }
 }
 

@@ -72,15 +72,18 @@ pub(super) async fn prepare(
     let current = state.cache.get()?;
     let decision = async { actor.privileges.decision(change.action()?, &id).await };
     let declared = Box::pin(Declared::load_device(&actor.client, &id));
-    let both = tokio::time::timeout(PREVIEW_MAX, async { tokio::join!(declared, decision) });
-    let (declared, decision) = both.await.map_err(|_| {
+    let vlan = Box::pin(inventory::radius::quarantine_vlan(&actor.client));
+    let all = tokio::time::timeout(PREVIEW_MAX, async {
+        tokio::join!(declared, decision, vlan)
+    });
+    let (declared, decision, vlan) = all.await.map_err(|_| {
         let message = "the cluster is slow to answer, so what this change does is not shown";
         Error::new(Reason::Deadline, message)
     })?;
     let declared = declared?;
     let snapshot = Snapshot::join(&declared, &current.observed);
     let row = snapshot.row(&id).ok_or_else(no_device)?;
-    let mut impact = order.map(|order| Impact::of(row, &order, &snapshot.firewalls));
+    let mut impact = order.map(|order| Impact::of(row, &order, &snapshot.firewalls, vlan));
     if let Some(impact) = impact.as_mut().filter(|_| declared.lacks_documents) {
         impact.set_contact_unknown();
     }

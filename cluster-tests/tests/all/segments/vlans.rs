@@ -147,6 +147,12 @@ fn a_quarantine_is_reported_as_far_as_it_has_come() {
         ward.wait_until_loaded();
         assert_eq!(host.authenticate(PUMP), Some(120));
 
+        let preview = ward.text("device contain pump --level isolate --dry-run");
+        assert!(
+            preview.contains("gets the quarantine VLAN 666"),
+            "{preview}"
+        );
+
         host.reload_settings();
         ward.json("device contain pump --level isolate");
         ward.wait_for_switch("pump", "requested", "no new one");
@@ -167,7 +173,14 @@ fn a_quarantine_is_reported_as_far_as_it_has_come() {
         ward.wait_for_switch("unlisted", "not_applied", "rejects its MAC address");
         assert_eq!(switch.requests(UNLISTED_MAC), 0);
 
+        let case = ward.json("case open malware --device pump")["id"].clone();
+        let case = case.as_str().unwrap();
+        ward.json(&format!("case contain {case} --level isolate"));
+        ward.wait_for_switch("pump", "requested", "no new one");
+
         drop(switch);
+        let release = format!("case release {case} --anyway --reason needed");
+        ward.assert_refused(&release, "may still be in the quarantine VLAN: pump");
         ward.json("device revoke pc --yes");
         ward.wait_for_switch("pc", "unknown", "icu-1 does not answer");
     });

@@ -309,7 +309,7 @@ fn a_containment_names_what_stops_and_whom_to_call() {
         services: vec!["alarms".into()],
         ..ContainOrder::of(ContainLevel::Restrict)
     };
-    let impact = Impact::of(&site.row("mon-1"), &restrict, &[]);
+    let impact = Impact::of(&site.row("mon-1"), &restrict, &[], None);
     let expected = "mon-1 (N): its connections to lab (ORU^R01) stop. It still reaches alarms. \
                     Call ICU, 4711.";
     assert_eq!(impact.sentences.join(" "), expected);
@@ -318,7 +318,60 @@ fn a_containment_names_what_stops_and_whom_to_call() {
         ("mon-1", ContainLevel::Observe),
         ("printer", ContainLevel::Isolate),
     ] {
-        assert!(!Impact::of(&site.row(id), &ContainOrder::of(level), &[]).needs_confirmation);
+        assert!(
+            !Impact::of(&site.row(id), &ContainOrder::of(level), &[], Some(0)).needs_confirmation
+        );
+    }
+}
+
+#[test]
+fn an_isolation_says_that_a_quarantine_vlan_stops_the_traffic_past_ward() {
+    let mut site = Site::new();
+    site.enroll("mon-1", &[(Field::Mac, "02:00:00:00:00:01")]);
+    site.enroll("without-mac", &[]);
+    site.observed.port_audits = Vec::from(["mon-1", "without-mac"].map(|id| v1::PortAudit {
+        devices: vec![id.into()],
+        flows: vec![v1::PortFlow {
+            direction: "out".into(),
+            transport: "udp".into(),
+            peer: "10.20.0.9".into(),
+            port: 24105,
+            packets: 1,
+            last_seen_ms: NOW_MS,
+            ..v1::PortFlow::default()
+        }],
+        ..v1::PortAudit::default()
+    }));
+
+    for (id, level, vlan, expected) in [
+        (
+            "mon-1",
+            ContainLevel::Isolate,
+            Some(666),
+            "gets the quarantine VLAN 666",
+        ),
+        ("mon-1", ContainLevel::Revoke, None, "could not be read"),
+        ("mon-1", ContainLevel::Isolate, Some(0), "does not stop"),
+        ("mon-1", ContainLevel::Restrict, Some(666), "does not stop"),
+        (
+            "without-mac",
+            ContainLevel::Isolate,
+            Some(666),
+            "does not stop",
+        ),
+    ] {
+        let impact = Impact::of(&site.row(id), &ContainOrder::of(level), &[], vlan);
+        let text = impact.sentences.join(" ");
+
+        assert!(
+            text.contains(expected) && text.contains("10.20.0.9"),
+            "{text}"
+        );
+        assert_eq!(
+            text.contains("does not stop"),
+            expected == "does not stop",
+            "{text}"
+        );
     }
 }
 

@@ -9,6 +9,7 @@ use common::error::Error;
 use common::reason::Reason;
 use inventory::containment::at_once;
 use inventory::edit::put;
+use inventory::radius::{SETTINGS_NAME, load_settings};
 use inventory::{Declared, Stored};
 use kms_client::Client;
 use kms_client::documents::{RadiusSettings, VlanEntry};
@@ -106,18 +107,7 @@ impl VlanSite {
     }
 }
 
-/// The default, with the revision 0, until somebody has written them.
-pub async fn load_settings(client: &Client) -> Result<Stored<RadiusSettings>, Error> {
-    match client.document(DocumentKind::Radius, SETTINGS_NAME).await {
-        Ok(Some(document)) => Stored::parse(&document),
-        Ok(None) => Ok(Stored::default()),
-        // An older cluster does not know the kind.
-        Err(error) if error.reason() == Reason::InvalidArgument => Ok(Stored::default()),
-        Err(error) => Err(error),
-    }
-}
-
-/// Writes them, and notes their revision. RADIUS hosts then read everything at once.
+/// Writes the settings, and notes their revision. RADIUS hosts then read everything at once.
 pub async fn store_settings(
     client: &Client,
     settings: &mut Stored<RadiusSettings>,
@@ -191,5 +181,3 @@ fn boxes(list: &RouteList, groups: &EdgeGroups) -> BTreeSet<String> {
     }
     names
 }
-
-const SETTINGS_NAME: &str = "default";

@@ -61,16 +61,44 @@ pub fn switch_effect(
     device_id: &str,
     order: &Containment,
 ) -> Option<SwitchEffect> {
+    let mut effect = of_order(settings, reports, device_id, order)?;
+
+    if order.level >= ContainLevel::Isolate
+        && let Some(clause) = failed_release(reports.unwrap_or_default(), device_id)
+    {
+        effect.message = format!("{}. {clause}", effect.message);
+    }
+    Some(effect)
+}
+
+/// What can be said of an order while the cluster does not say whether it has a quarantine VLAN.
+#[must_use]
+pub fn unread_switch_effect(order: &Containment) -> Option<SwitchEffect> {
+    may_concern_switches(order).then(|| SwitchEffect::new(SwitchState::Unknown, NO_SETTINGS))
+}
+
+/// A device's first order has replaced no isolation.
+#[must_use]
+pub fn may_concern_switches(order: &Containment) -> bool {
+    order.level >= ContainLevel::Isolate || order.epoch > 1
+}
+
+fn of_order(
+    settings: &RadiusSettings,
+    reports: Option<&[RadiusHost]>,
+    device_id: &str,
+    order: &Containment,
+) -> Option<SwitchEffect> {
     let is_release = order.level < ContainLevel::Isolate;
     let effect = |state, message: &str| Some(SwitchEffect::new(state, message));
 
-    if settings.quarantine_vlan == 0 {
+    // A device may still be in the quarantine VLAN after that was switched off.
+    if settings.quarantine_vlan == 0 && !(is_release && is_listed(reports, device_id)) {
         let is_expected = !is_release && !settings.hosts.is_empty();
         return effect(SwitchState::NotApplied, NO_QUARANTINE_VLAN).filter(|_| is_expected);
     }
 
-    // Its first order has replaced no isolation.
-    if is_release && order.epoch <= 1 {
+    if !may_concern_switches(order) {
         return None;
     }
     if settings.hosts.is_empty() {
@@ -102,9 +130,7 @@ pub fn lasting_switch_effect(
     device_id: &str,
     order: &Containment,
 ) -> Option<SwitchEffect> {
-    let mut orders = reports.into_iter().flatten().flat_map(|host| &host.orders);
-    let matters =
-        order.level >= ContainLevel::Isolate || orders.any(|it| it.device_id == device_id);
+    let matters = order.level >= ContainLevel::Isolate || is_listed(reports, device_id);
 
     switch_effect(settings, reports, device_id, order).filter(|_| matters)
 }
@@ -115,6 +141,30 @@ pub fn has_arrived(order: &RadiusOrder, session: &SwitchSession) -> bool {
     let is_in_quarantine = session.vlan == order.vlan;
 
     !session.has_ended && session.vlan != 0 && is_in_quarantine != order.is_release
+}
+
+fn is_listed(reports: Option<&[RadiusHost]>, device_id: &str) -> bool {
+    let mut orders = reports.into_iter().flatten().flat_map(|host| &host.orders);
+    orders.any(|order| order.device_id == device_id)
+}
+
+/// The quarantine of an isolated device's address ends when life support joins its port, or when
+/// the address is corrected. Returns a sentence if the switch has not followed.
+fn failed_release(hosts: &[RadiusHost], device_id: &str) -> Option<String> {
+    let mut releases = Vec::new();
+    for host in hosts {
+        let own = host.orders.iter().filter(|it| it.device_id == device_id);
+        releases.extend(own.filter(|it| it.is_release).map(|order| (host, order)));
+    }
+
+    by_mac(&mut releases).find_map(|(mac, effect)| {
+        let has_failed = matches!(effect.state, SwitchState::NotApplied | SwitchState::Unknown);
+
+        (has_failed && !effect.is_unplugged).then(|| {
+            let why = effect.message;
+            format!("{mac} is to leave the quarantine VLAN, and may still be there ({why})")
+        })
+    })
 }
 
 fn with_silent_hosts(known: Option<SwitchEffect>, silent: &[&String]) -> Option<SwitchEffect> {
@@ -160,13 +210,19 @@ fn of_hosts(
         orders.extend(own.into_iter().filter(is_current).map(|it| (*host, it)));
     }
 
-    orders.sort_by_key(|(_, order)| &order.mac);
-    let by_mac = orders.chunk_by(|(_, one), (_, next)| one.mac == next.mac);
-
     // A second interface that is not plugged in does not hide what became of the first.
-    by_mac
-        .map(of_mac)
-        .min_by_key(|effect| (effect.is_unplugged, effect.state))
+    let effects = by_mac(&mut orders).map(|(_, effect)| effect);
+    effects.min_by_key(|effect| (effect.is_unplugged, effect.state))
+}
+
+/// Each address of `orders`, with its effect.
+fn by_mac<'a>(
+    orders: &mut [(&'a RadiusHost, &'a RadiusOrder)],
+) -> impl Iterator<Item = (&'a str, SwitchEffect)> {
+    orders.sort_by_key(|(_, order)| &order.mac);
+
+    let chunks = orders.chunk_by(|(_, one), (_, next)| one.mac == next.mac);
+    chunks.map(|orders| (orders[0].1.mac.as_str(), of_mac(orders)))
 }
 
 /// `orders` has what each host reports of one address, and is not empty.
@@ -289,6 +345,7 @@ fn pending(host: &RadiusHost) -> SwitchEffect {
 }
 
 const NO_QUARANTINE_VLAN: &str = "not quarantined: no VLAN is set with `ward vlan quarantine`";
+const NO_SETTINGS: &str = "not known: the cluster did not say whether there is a quarantine VLAN";
 const CSV_ORDER: &str = "the switch was not told: load `ward vlan export` into your RADIUS server, \
                          and end the device's session there";
 const CSV_RELEASE: &str = "the switch was not told: if the device is in quarantine, load `ward vlan \
@@ -341,13 +398,16 @@ mod tests {
             hosts: ids.iter().map(|id| (*id).to_owned()).collect(),
             ..RadiusSettings::default()
         };
-        let order = Containment {
+
+        switch_effect(&settings, Some(reports), "pc", &order(level)).map(|effect| effect.state)
+    }
+
+    fn order(level: ContainLevel) -> Containment {
+        Containment {
             level,
             epoch: 2,
             ..Containment::default()
-        };
-
-        switch_effect(&settings, Some(reports), "pc", &order).map(|effect| effect.state)
+        }
     }
 
     fn of_isolation(change: impl FnOnce(&mut RadiusOrder)) -> SwitchState {
@@ -405,6 +465,55 @@ mod tests {
         assert_eq!(state(ContainLevel::None, &["a"], &[unaware]), Some(Pending));
         let of_another = host("a", |order| order.device_id = "other".to_owned());
         assert_eq!(state(ContainLevel::None, &["a"], &[of_another]), None);
+    }
+
+    #[test]
+    fn a_quarantine_that_the_switch_has_not_ended_is_named() {
+        let mut report = host("a", |order| {
+            order.mac = "02:00:00:00:00:03".to_owned();
+            order.is_release = true;
+            order.refused = vec!["icu-1 refuses".to_owned()];
+        });
+        let effect = |report: &RadiusHost, quarantine_vlan, level| {
+            let settings = RadiusSettings {
+                quarantine_vlan,
+                hosts: vec!["a".to_owned()],
+                ..RadiusSettings::default()
+            };
+            let reports = std::slice::from_ref(report);
+            switch_effect(&settings, Some(reports), "pc", &order(level)).unwrap()
+        };
+        let warning = "02:00:00:00:00:03 is to leave the quarantine VLAN, and may still be there";
+
+        // The quarantine VLAN was switched off.
+        assert_eq!(effect(&report, 0, ContainLevel::None).state, NotApplied);
+        assert!(
+            effect(&report, 0, ContainLevel::Isolate)
+                .message
+                .contains(warning)
+        );
+
+        // Life support has joined its port.
+        let spared = host("a", |order| order.left_out = "it shares a port".to_owned());
+        report.orders.extend(spared.orders);
+        assert!(
+            effect(&report, 666, ContainLevel::Isolate)
+                .message
+                .contains(warning)
+        );
+
+        acknowledged_in(120)(&mut report.orders[0]);
+        let message = effect(&report, 666, ContainLevel::Isolate).message;
+        assert_eq!(message, "not quarantined: it shares a port");
+    }
+
+    #[test]
+    fn without_the_settings_a_release_is_unknown() {
+        let mut order = order(ContainLevel::None);
+        assert_eq!(unread_switch_effect(&order).unwrap().state, Unknown);
+
+        order.epoch = 1;
+        assert_eq!(unread_switch_effect(&order), None);
     }
 
     #[test]

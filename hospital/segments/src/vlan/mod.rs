@@ -27,9 +27,13 @@ pub(crate) mod testing;
 pub use assignments::{Assignment, Assignments, Entry};
 pub use dependents::{Dependents, Observations};
 pub(crate) use documents::{EntryWrites, write_entries};
-pub use documents::{VlanDocuments, VlanSite, load_settings, store_settings};
-pub use effect::{SwitchEffect, SwitchState, has_arrived, lasting_switch_effect, switch_effect};
+pub use documents::{VlanDocuments, VlanSite, store_settings};
+pub use effect::{
+    SwitchEffect, SwitchState, has_arrived, lasting_switch_effect, may_concern_switches,
+    switch_effect, unread_switch_effect,
+};
 pub use hosts::{host_status, host_warning};
+pub use inventory::radius::load_settings;
 pub use kms_client::documents::{RadiusSettings, VlanEntry};
 pub use mac::Mac;
 pub use quarantine::Quarantine;

@@ -11,6 +11,7 @@ use inventory::containment::at_once;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder, Device};
 use segments::care::Warnings;
+use segments::vlan::SwitchEffect;
 use sys::terminal::visible_value;
 
 use crate::arguments::GlobalOptions;
@@ -184,10 +185,9 @@ async fn note_limits(client: &Client, contained: &Contained) {
         notes.push(format!("firewall for {}: {message}", first_of(&ids, 3)));
     }
     let devices = Vec::from_iter(reports.iter().map(|report| &report.device));
-    notes.splice(
-        ..0,
-        Box::pin(switch_notes(client, &firewalls, &devices)).await,
-    );
+    let switches = Switches::new(client, &firewalls, &[]);
+    let effects = Box::pin(switches.effects(&devices)).await;
+    notes.splice(..0, switch_notes(&effects));
     notes.iter().take(NOTES_MAX).for_each(print_plain);
     if notes.len() > NOTES_MAX {
         let more = counted((notes.len() - NOTES_MAX) as u64, "more note");
@@ -197,25 +197,14 @@ async fn note_limits(client: &Client, contained: &Contained) {
     }
 }
 
-/// What switches have made of these devices' orders, the worst first.
-async fn switch_notes(
-    client: &Client,
-    firewalls: &Firewalls<'_>,
-    devices: &[&Device],
-) -> Vec<String> {
-    let switches = Switches::new(client, firewalls, &[]);
-    let effects = devices
-        .iter()
-        .map(|device| Box::pin(switches.effect(device)));
-
+/// A line for the devices of each effect, the worst first.
+fn switch_notes(effects: &[(&Device, SwitchEffect)]) -> Vec<String> {
     let mut by_effect = BTreeMap::<_, Vec<_>>::new();
-    for (device, effect) in devices.iter().zip(at_once(effects.collect()).await) {
-        if let Some(effect) = effect {
-            by_effect
-                .entry((effect.state, effect.message))
-                .or_default()
-                .push(&device.id);
-        }
+    for (device, effect) in effects {
+        let ids = by_effect
+            .entry((effect.state, &effect.message))
+            .or_default();
+        ids.push(&device.id);
     }
 
     let note =
@@ -223,13 +212,37 @@ async fn switch_notes(
     by_effect.into_iter().map(note).collect()
 }
 
-/// Says whether returning devices have left the quarantine VLAN.
-async fn note_returns(client: &Client, ids: impl Iterator<Item = &String>) {
+/// Says whether returning devices have left the quarantine VLAN, and fails if one may not have.
+async fn check_returns(client: &Client, ids: impl Iterator<Item = &String>) -> Result<(), Failure> {
     let described = at_once(ids.map(|id| Box::pin(client.describe_device(id))).collect()).await;
-    let devices = Vec::from_iter(described.iter().flatten());
+    let devices: Result<Vec<Device>, Error> = described.into_iter().collect();
+    let devices = devices.map_err(|error| {
+        Failure::from(error).of("the release is recorded, and its progress cannot be read")
+    })?;
 
-    let notes = Box::pin(switch_notes(client, &Firewalls::new(client), &devices)).await;
-    notes.iter().take(NOTES_MAX).for_each(print_plain);
+    let firewalls = Firewalls::new(client);
+    let switches = Switches::new(client, &firewalls, &[]);
+    let effects = Box::pin(switches.effects(&Vec::from_iter(&devices))).await;
+    switch_notes(&effects)
+        .iter()
+        .take(NOTES_MAX)
+        .for_each(print_plain);
+
+    let mut unconfirmed = Vec::new();
+    for (device, effect) in &effects {
+        if switches.is_unconfirmed(effect).await {
+            unconfirmed.push(&device.id);
+        }
+    }
+    if unconfirmed.is_empty() {
+        return Ok(());
+    }
+
+    let ids = first_of(&unconfirmed, DEVICES_SHOWN);
+    let sentence = format!(
+        "released, but may still be in the quarantine VLAN: {ids}; see `ward device show` for each"
+    );
+    Err(Failure::new(Reason::DEADLINE, sentence))
 }
 
 fn require_complete(contained: &Contained) -> Result<(), Failure> {
@@ -290,11 +303,9 @@ pub(super) async fn release(
     let released = Box::pin(orders::release(client, &case, &arguments.device, anyway));
     let released = released.await.map_err(unreleased)?;
     print(global.format(), &released)?;
-    Box::pin(note_returns(
-        client,
-        released.observed.iter().chain(&released.ended),
-    ))
-    .await;
+    let returning = released.observed.iter().chain(&released.ended);
+    let returned = Box::pin(check_returns(client, returning)).await;
+
     if let Some(why) = &released.unrecorded {
         let sentence = format!("the case may lack the return of {}", visible_value(why));
         return Err(Failure::new(Reason::UNAVAILABLE, sentence));
@@ -309,7 +320,7 @@ pub(super) async fn release(
     } else if released.observed.is_empty() && released.ended.is_empty() {
         "nothing was released: no device has an order that this case can end".to_owned()
     } else {
-        return Ok(());
+        return returned;
     };
     Err(Failure::new(Reason::CHECK_FAILED, sentence))
 }
