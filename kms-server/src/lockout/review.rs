@@ -224,7 +224,7 @@ pub(crate) fn warning(id: &str, text: String, remedy: &str) -> SecurityWarning {
 
 const NO_APPROVER: &str = "`ward harden` shows for whom. If two other people can still ask and \
                            approve, let them invite an approver. Otherwise restore a backup with \
-                           `--second-operator`: see the manual's page keys/harden.md.";
+                           `--second-operator`: see docs/operate/recovery.md.";
 const EXTEND: &str = "`ward harden` shows whose. Before then, extend it with `ward identity edit`, \
                       or use it if it is unused. Afterwards only a restore may help.";
 const INVITE: &str = "Have three administrators with keys who can approve for each other, as `ward \

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use crate::Violation;
 use crate::tree::File;
 
-/// Finds relative links that are dead.
+/// Finds relative links that are dead, and missing pages that the product names.
 pub fn check(files: &[File]) -> Vec<Violation> {
     let tree = Tree::new(files);
     let mut violations = Vec::new();
@@ -17,7 +17,31 @@ pub fn check(files: &[File]) -> Vec<Violation> {
             }));
         }
     }
+
+    let is_product = |file: &&File| !file.is_test() && !file.path.starts_with("tools/");
+    for file in files
+        .iter()
+        .filter(|file| file.is_rust())
+        .filter(is_product)
+    {
+        for (line, page) in named_pages(&file.text).filter(|(_, page)| !tree.has_page(page)) {
+            let message = format!("there is no page `{page}`; correct or remove it");
+            violations.push(Violation::new(&file.path, line, message));
+        }
+    }
     violations
+}
+
+/// The paths of documents in messages and comments, each with its line.
+fn named_pages(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let is_in_path = |letter: char| letter.is_alphanumeric() || "/-_.".contains(letter);
+
+    text.lines().zip(1..).flat_map(move |(line, number)| {
+        let terms = line.split(move |letter| !is_in_path(letter));
+        let paths = terms.map(|term| term.trim_matches(['.', '/']));
+        let pages = paths.filter(|path| path.contains('/') && path.ends_with(".md"));
+        pages.map(move |page| (number, page))
+    })
 }
 
 /// What a link can lead to.
@@ -44,6 +68,10 @@ impl<'a> Tree<'a> {
             }
         }
         Self { paths, anchors }
+    }
+
+    fn has_page(&self, page: &str) -> bool {
+        self.anchors.keys().any(|path| path.ends_with(page))
     }
 
     fn problem(&self, from: &str, link: &str) -> Option<&'static str> {
@@ -127,6 +155,17 @@ mod tests {
             File::new("src/lib.rs", ""),
         ];
         check(&files).len()
+    }
+
+    #[test]
+    fn a_page_that_a_message_names_must_exist() {
+        let problems = |text| {
+            let files = [File::new("docs/b.md", ""), File::new("src/lib.rs", text)];
+            check(&files).len()
+        };
+
+        assert_eq!(problems("\"see docs/b.md.\""), 0);
+        assert_eq!(problems("\"see keys/b.md.\""), 1);
     }
 
     #[test]

@@ -166,7 +166,7 @@ fn check_approvers(administrators: &[Administrator], is_stored: bool) -> Result<
         format!(
             "nobody can approve for {}: if two other people can still ask and approve, let them \
              invite an approver with --fingerprint; otherwise restore a backup with \
-             `--second-operator`, as the manual's page keys/harden.md says",
+             `--second-operator`, as docs/operate/recovery.md says",
             series(&without, "and")
         )
     } else {
@@ -377,14 +377,14 @@ const REMAINS: &[&str] = &[
     "Read archives with a reason, and use keys that belong to no application: a use of a key \
      cannot wait for an approval. `ward quota add` limits how much.",
     "Overwrite a secret that is not below app/, and read those that a policy already grants. \
-     Overwriting one 16 times erases its earlier versions after seven days: keys/harden.md has a \
-     rule that makes PutSecret take two.",
+     Overwriting one 16 times erases its earlier versions after seven days: a policy that \
+     forbids PutSecret without an approval prevents that.",
     "Save a backup. It opens only with a seal, so keep seals away from administrators.",
 ];
 
 const SPARE_NEEDED: &str = "nothing was changed: run this as one of exactly two administrators, \
                             whom the first operator has invited before it was revoked. The \
-                            manual's page start/small-site.md has the commands";
+                            commands are in docs/guides/access.md";
 
 const NOT_ACCEPTED: &str = "the rules were stored, but the risk does not count as accepted. Each \
                             key must be able to change policies alone for more than 60 days, one \
@@ -400,7 +400,7 @@ const SUCCESSORS: &str = "Invite later colleagues by their keys: they run `ward 
 
 const ABSENCE: &str = "When somebody is ill, any other approver in the row will do. An \
                        administrator with only one approver must then wait, except to contain. \
-                       The manual's page keys/harden.md says how to prepare for that.";
+                       To prepare for that, invite a further approver.";
 
 #[cfg(test)]
 mod tests {

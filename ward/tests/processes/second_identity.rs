@@ -1,5 +1,5 @@
-//! The commands by which one administrator might get a second identity after `ward harden`. The
-//! manual's page keys/harden.md lists them. Also the spare identity of start/small-site.md.
+//! The commands by which one administrator might get a second identity after `ward harden`.
+//! Also the spare identity of docs/guides/access.md.
 
 use std::process::{Command, Output};
 
