@@ -8,7 +8,7 @@ interface SystemItem {
 }
 
 type SystemSection =
-  "nodes" | "gateways" | "routes" | "disks" | "backups" | "seals" | "siem" | "versions";
+  "nodes" | "gateways" | "routes" | "network" | "disks" | "backups" | "seals" | "siem" | "versions";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;

@@ -42,6 +42,7 @@ const SECTIONS = {
   nodes: "Nodes",
   gateways: "Gateways",
   routes: "Routes",
+  network: "Firewalls and RADIUS",
   disks: "Disks",
   backups: "Backups",
   seals: "Seals",

@@ -1,5 +1,5 @@
 //! The health of Ward itself. Nothing of it is audited, so it is read for each request; what
-//! cannot be read is unknown. Only the routes are those of the cache.
+//! cannot be read is unknown. Only routes and segments are those of the cache.
 
 use collector_api::{CollectorClient, v1};
 use common::disk::DiskReport;
@@ -11,10 +11,13 @@ use inventory::Declared;
 use inventory::phrases::clock;
 use kms_client::health::{DiskOwner, Health, Problem, Severity, Subject, Verdict, disk_verdict};
 use kms_client::model::{EntryStatus, SecurityWarning};
+use segments::loaded_status;
+use segments::vlan::host_status;
 use serde::Serialize;
 use tokio::time::timeout;
 
 use super::page::{page, record_view};
+use crate::cache::Controls;
 use crate::exchange::Response;
 use crate::limits::{CLUSTER_STATUS_WAIT, SYSTEM_ITEMS_MAX};
 use crate::session::Session;
@@ -25,6 +28,7 @@ struct System {
     nodes: Vec<Item>,
     gateways: Vec<Item>,
     routes: Vec<Item>,
+    network: Vec<Item>,
     disks: Vec<Item>,
     backups: Vec<Item>,
     seals: Vec<Item>,
@@ -83,6 +87,7 @@ pub(super) async fn respond(state: &State, session: &Session) -> Result<Response
         Ok(Err(_)) | Err(_) => System::unanswered(),
     };
     system.siem = siem(collector.as_ref());
+    system.network = network(&current.controls, collector.as_ref());
 
     system.disks.push(collector_disks(collector.as_ref()));
     system.disks.sort_by_key(|item| item.state);
@@ -337,6 +342,42 @@ fn version_item(program: &ProgramReport, names: &[String]) -> Item {
     Item::new(program.to_string(), label, text)
 }
 
+/// The firewalls of each enforced segment, and each RADIUS host. The worst come first.
+fn network(controls: &Controls, answer: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
+    let (Ok(plan), Some(radius)) = (&controls.plan, &controls.radius) else {
+        return unknown("the segments or the settings of VLANs could not be read");
+    };
+    let item = |name: String, status: Option<Status>| {
+        let status = status.unwrap_or_else(|| Status::unknown("no collector answers"));
+        let verdict = Verdict::from(status);
+
+        // With the age of the report, a good line would change at every poll.
+        let text = match &verdict {
+            Verdict::Good(evidence) => evidence.seen().to_owned(),
+            Verdict::Problem(_) => verdict.status().to_string(),
+        };
+        Item::new(name, Label::from(&verdict), text)
+    };
+
+    let mut items = Vec::new();
+    for rules in plan.segments.iter().filter(|rules| rules.is_enforced()) {
+        let status = answer.map(|answer| loaded_status(rules, &answer.firewalls));
+        items.push(item(format!("Segment {}", rules.name), status));
+    }
+    for id in &radius.hosts {
+        let status = answer.map(|answer| host_status(id, &answer.radius_hosts, None));
+        items.push(item(format!("RADIUS host {id}"), status));
+    }
+
+    if items.is_empty() {
+        let fact = "no segment is enforced, and no RADIUS host is registered";
+        return vec![Item::new("", Label::Unused, fact)];
+    }
+    items.sort_by_key(|item| item.state);
+    items.truncate(SYSTEM_ITEMS_MAX);
+    items
+}
+
 fn siem(answer: Option<&v1::GetCollectorStatusResponse>) -> Vec<Item> {
     let Some(answer) = answer else {
         return unknown("no collector answers");
@@ -381,6 +422,38 @@ mod tests {
         let no_siem = v1::GetCollectorStatusResponse::default();
         assert_eq!(siem(Some(&no_siem))[0].state, Label::Unused);
         assert_eq!(siem(None)[0].state, Label::Unknown);
+    }
+
+    #[test]
+    fn a_radius_host_is_good_only_while_its_server_answers() {
+        let none = Declared::default();
+        let settings = segments::vlan::RadiusSettings {
+            hosts: vec!["radius-1".to_owned()],
+            ..Default::default()
+        };
+        let controls = Controls {
+            plan: segments::Plan::new(&Default::default(), &Default::default(), &none),
+            firmware: None,
+            radius: Some(settings),
+        };
+        let label = |error: &str| {
+            let host = v1::RadiusHost {
+                id: "radius-1".to_owned(),
+                digest: "00".to_owned(),
+                error: error.to_owned(),
+                reporting: true,
+                ..Default::default()
+            };
+            let answer = v1::GetCollectorStatusResponse {
+                radius_hosts: vec![host],
+                ..Default::default()
+            };
+            network(&controls, Some(&answer))[0].state
+        };
+
+        assert_eq!(label(""), Label::Good);
+        assert_eq!(label("FreeRADIUS does not answer"), Label::Bad);
+        assert_eq!(network(&controls, None)[0].state, Label::Unknown);
     }
 
     #[test]

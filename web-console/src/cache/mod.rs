@@ -29,7 +29,8 @@ use tokio::time::{sleep, timeout};
 
 use self::case::CaseCache;
 use self::cluster::ClusterCache;
-use self::controls::{Checks, Controls};
+use self::controls::Checks;
+pub(crate) use self::controls::Controls;
 use self::findings::FindingCache;
 use self::progress::Progress;
 use self::schedule::Schedule;
