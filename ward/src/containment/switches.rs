@@ -105,15 +105,6 @@ impl<'a> Switches<'a> {
         )
     }
 
-    /// Whether a released device may still be in the quarantine VLAN although Ward should have
-    /// moved it.
-    pub(crate) async fn is_unconfirmed(&self, effect: &SwitchEffect) -> bool {
-        let settings = self.settings(SWITCH_WAIT).await;
-        let may_have_hosts = settings.is_none_or(|(settings, _)| !settings.hosts.is_empty());
-
-        may_have_hosts && effect.state < SwitchState::Requested && !effect.is_unplugged
-    }
-
     async fn settings(&self, wait: Duration) -> Option<&(RadiusSettings, Instant)> {
         let read = async || {
             let settings = match timeout(wait, Box::pin(load_settings(self.client)))

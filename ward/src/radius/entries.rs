@@ -31,7 +31,8 @@ impl EntriesFile {
             "# Written by `ward vlan follow`, which replaces any change.\n\n\
              # Shows Ward which version of this file is loaded. No station can have this address.\n\
              {MARKER_NAME}\tNAS-Identifier == \"{NAS_IDENTIFIER}\", Auth-Type := Accept\n\
-             \tReply-Message += \"{marker}\"\n{entries}"
+             \tReply-Message += \"{marker}\",\n\
+             \tReply-Message += \"{ACCOUNTING_PREFIX}%{{config:radacctdir}}/ward\"\n{entries}"
         );
         Self { text, marker }
     }
@@ -64,6 +65,9 @@ impl Answer {
 /// A multicast address.
 pub(super) const MARKER_NAME: &str = "030000000000";
 pub(super) const MARKER_PREFIX: &str = "ward entries ";
+
+/// Comes before the folder of accounting, in the same answer.
+pub(super) const ACCOUNTING_PREFIX: &str = "ward accounting ";
 
 /// What Ward calls itself in its requests to FreeRADIUS.
 pub(super) const NAS_IDENTIFIER: &str = "ward";

@@ -131,7 +131,12 @@ impl Follower<'_> {
                 loaded = Box::pin(self.load(&mut server, target)).await;
             }
 
-            let failures = [loaded, accounting, self.store_if_older(STORE_INTERVAL)];
+            let failures = [
+                loaded,
+                accounting,
+                server.check_accounting(),
+                self.store_if_older(STORE_INTERVAL),
+            ];
             let failure = failures.into_iter().find_map(Result::err);
             self.set_error(failure.map(|it| it.sentence().to_owned()).or(error));
 
@@ -384,10 +389,17 @@ impl Shared {
         } = demands;
         self.has_new_ports = false;
         let state = &mut self.state;
-        let former = (state.entries.clone(), state.orders.clone());
+        let former = (
+            state.entries.clone(),
+            state.orders.clone(),
+            state.ended_orders.clone(),
+        );
         self.report.retained = Vec::from_iter(state.entries.update(site, assignments));
 
         self.quarantines = site.quarantines(assignments, &state.accounting.sessions);
+        state
+            .ended_orders
+            .update(&site.declared.devices, &mut self.quarantines);
 
         let has_other_hosts = site.documents.settings.value.hosts.len() > 1;
         if has_other_hosts && !self.knows_other_hosts {
@@ -421,7 +433,7 @@ impl Shared {
             );
         }
 
-        if former.0 != state.entries || former.1 != state.orders {
+        if former.0 != state.entries || former.1 != state.orders || former.2 != state.ended_orders {
             self.note_change();
         }
         answers

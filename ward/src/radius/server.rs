@@ -13,7 +13,7 @@ use segments::vlan::Mac;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::entries::{EntriesFile, MARKER_NAME, MARKER_PREFIX, NAS_IDENTIFIER};
+use super::entries::{ACCOUNTING_PREFIX, EntriesFile, MARKER_NAME, MARKER_PREFIX, NAS_IDENTIFIER};
 use super::exchange::exchange;
 use super::packet::{Packet, attribute, code};
 use super::settings::{Folder, ServerSettings};
@@ -31,6 +31,8 @@ pub(super) struct Server<'a> {
     reloads: u32,
     /// The time of modification that `reload_file` was last given.
     modified_s: u64,
+    /// The folder to which FreeRADIUS has last said that it writes accounting.
+    accounting: Option<PathBuf>,
 }
 
 /// What FreeRADIUS answers for a MAC address.
@@ -55,6 +57,7 @@ impl<'a> Server<'a> {
             last_reload: None,
             reloads: 0,
             modified_s: 0,
+            accounting: None,
         }
     }
 
@@ -101,15 +104,45 @@ impl<'a> Server<'a> {
         Ok(Decision::Accepted(vlan.unwrap_or(0)))
     }
 
-    /// The hospital's own rules may reject the request. A rejection has the marker too.
-    async fn marker(&self) -> Result<String, Failure> {
-        let answer = self.authenticate(MARKER_NAME).await?;
-        let mut messages = answer
-            .values(attribute::REPLY_MESSAGE)
-            .map(String::from_utf8_lossy);
+    /// A folder that stays empty would hide that life support shares a port.
+    pub(super) fn check_accounting(&self) -> Result<(), Failure> {
+        let Some(written) = &self.accounting else {
+            return Ok(());
+        };
+        let read = &self.settings.accounting;
 
-        let marker = messages.find(|text| text.starts_with(MARKER_PREFIX));
-        marker.map(String::from).ok_or_else(|| {
+        let is_right = match (written.canonicalize(), read.canonicalize()) {
+            (Ok(written), Ok(read)) => written == read,
+            // In a container, FreeRADIUS has other paths.
+            (Err(_), Ok(_)) => !written.parent().is_some_and(Path::exists),
+            // The folder appears with the first record.
+            (_, Err(_)) => written == read,
+        };
+        if is_right {
+            return Ok(());
+        }
+
+        Err(failure(format!(
+            "FreeRADIUS writes accounting to {}; set `accounting` in ward.toml to that folder",
+            written.display()
+        )))
+    }
+
+    /// The hospital's own rules may reject the request. A rejection has the marker too.
+    async fn marker(&mut self) -> Result<String, Failure> {
+        let answer = self.authenticate(MARKER_NAME).await?;
+        let message = |prefix: &str| {
+            let messages = answer.values(attribute::REPLY_MESSAGE);
+            let mut texts = messages.map(String::from_utf8_lossy);
+            texts
+                .find(|text| text.starts_with(prefix))
+                .map(String::from)
+        };
+
+        let folder = message(ACCOUNTING_PREFIX);
+        self.accounting = folder.map(|text| text[ACCOUNTING_PREFIX.len()..].into());
+
+        message(MARKER_PREFIX).ok_or_else(|| {
             failure(
                 "FreeRADIUS answers without Ward's entries; put `ward` first in `authorize` of its \
                  site, and restart it",

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use segments::vlan::Retention;
+use segments::vlan::{EndedOrders, Retention};
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Accounting;
@@ -15,6 +15,7 @@ use crate::error::{Failure, Reason};
 pub(super) struct State {
     pub(super) entries: Retention,
     pub(super) orders: Orders,
+    pub(super) ended_orders: EndedOrders,
     pub(super) accounting: Accounting,
 }
 

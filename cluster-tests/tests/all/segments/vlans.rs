@@ -44,6 +44,8 @@ fn devices_get_their_vlan_and_keep_it_without_ward() {
         ward.wait_for_finding("pump", false);
         assert_critical_devices_change_only_by_name(&ward, &host);
 
+        assert_mistyped_accounting_folder_is_a_fault(&ward, &mut host);
+
         // Ward admits only if the hospital chooses that.
         assert_eq!(host.authenticate(UNLISTED_MAC), None);
         host.configure(true);
@@ -63,6 +65,19 @@ fn devices_get_their_vlan_and_keep_it_without_ward() {
         });
         assert_eq!(macs.map(|mac| host.authenticate(mac)), before);
         assert!(!host.follower_log().contains(SECRET));
+    });
+}
+
+fn assert_mistyped_accounting_folder_is_a_fault(ward: &Ward<'_>, host: &mut RadiusHost) {
+    let path = ward.parent.join("radius-1/ward.toml");
+    let settings = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, settings.replace("radacct/ward", "radacct")).unwrap();
+
+    host.start_follower();
+    until("the host reports it", || {
+        let list = ward.text("vlan list");
+        list.contains("radacct/ward; set `accounting`")
+            .then_some(())
     });
 }
 
@@ -181,6 +196,10 @@ fn a_quarantine_is_reported_as_far_as_it_has_come() {
         drop(switch);
         let release = format!("case release {case} --anyway --reason needed");
         ward.assert_refused(&release, "may still be in the quarantine VLAN: pump");
+        ward.assert_refused(
+            "device contain pump --level restrict --service lab",
+            "may still be",
+        );
         ward.json("device revoke pc --yes");
         ward.wait_for_switch("pc", "unknown", "icu-1 does not answer");
     });
@@ -277,6 +296,8 @@ fn assert_second_host_remembers_the_port(
 
     ward.wait_for_switch("pump", "not_applied", "shares a switch port with vent");
     assert_eq!(second.authenticate(PUMP), Some(120));
+    assert!(!ward.text("vlan list").contains("(quarantine)"));
+    assert!(!ward.text("vlan export").contains("Quarantine"));
 
     first.start_server();
     first.start_follower();

@@ -255,7 +255,7 @@ fn declare(declared: &mut Declared, values: &BTreeMap<&str, &str>) {
     }
 }
 
-fn retire(declared: &mut Declared, ids: &BTreeSet<&String>) {
+pub(super) fn retire(declared: &mut Declared, ids: &BTreeSet<&String>) {
     declared
         .routes
         .retain(|(route, _)| !ids.contains(&route.device));

@@ -8,12 +8,14 @@ use common::error::Error;
 use common::reason::Reason;
 use common::text::first_of;
 use inventory::edit::Changes;
-use inventory::{Declared, Field, Stored};
+use inventory::{Declared, Field, MOST_CRITICAL, Stored};
 use kms_client::Client;
 use kms_client::documents::VlanEntry;
+use kms_client::model::DeviceState;
 
-use super::change::{Change, Declarations, Documents, new_device};
+use super::change::{Change, Declarations, Documents, new_device, retire};
 use super::loss::NAMES_SHOWN;
+use crate::plan::declared_criticality;
 use crate::vlan::{
     Assignment, Assignments, Dependents, EntryWrites, Mac, Observations, Sessions, VlanSite,
     load_settings, write_entries,
@@ -105,6 +107,17 @@ impl Edit<'_> {
         let mut after = site.clone();
 
         match self {
+            // The cluster goes on listing a revoked device as revoked, so its quarantine stays.
+            Self::Change(Change::Retire(ids)) => {
+                let devices = site.declared.devices.iter();
+                let ending = devices.filter(|it| it.state != DeviceState::Revoked);
+                let ending = ending.map(|it| it.id.clone()).filter(|id| ids.contains(id));
+
+                retire(
+                    &mut after.declared,
+                    &BTreeSet::from_iter(&Vec::from_iter(ending)),
+                );
+            }
             Self::Change(change) => {
                 let before = Declarations {
                     declared: Cow::Borrowed(&site.declared),
@@ -151,16 +164,21 @@ struct Comparison {
     before: Answers,
     after: Answers,
     declared: Declared,
+    /// The devices that are declared as life support before the edit.
+    life_support: BTreeSet<String>,
 }
 
 impl Comparison {
     fn new(site: &VlanSite, edit: Edit<'_>) -> Self {
         let edited = edit.apply(site);
+        let devices = site.declared.devices.iter();
+        let life_support = devices.filter(|it| declared_criticality(it) == MOST_CRITICAL);
 
         Self {
             before: Answers::of(site),
             after: Answers::of(&edited),
             declared: edited.declared,
+            life_support: life_support.map(|device| device.id.clone()).collect(),
         }
     }
 
@@ -273,8 +291,17 @@ impl Comparison {
         }
 
         let vlan = self.after.assignments.vlan(mac);
+        let reason = |id: &String| {
+            // Its new criticality may be mistyped.
+            let former = self
+                .life_support
+                .contains(id)
+                .then(|| FORMERLY_CRITICAL.to_owned());
+            former.or_else(|| dependents.reason(id, mac, vlan))
+        };
+
         let mut users = users.into_iter().filter(|_| changes_entry);
-        users.find_map(|user| Some((user, dependents.reason(&user.device, mac, vlan)?)))
+        users.find_map(|user| Some((user, reason(&user.device)?)))
     }
 
     /// The stored entries that the edit separates from what is declared.
@@ -358,6 +385,7 @@ const DECIDING_FIELDS: [Field; 5] = [
 ];
 
 const CRITICAL: &str = "it is life support, or has no declared criticality";
+const FORMERLY_CRITICAL: &str = "it was life support until now";
 const STORED: &str = "it changes only by name";
 
 #[cfg(test)]
@@ -406,6 +434,37 @@ mod tests {
         );
         assert_eq!(hospital.vlans(), [(mac(1), 30)]);
         assert_eq!(warnings, "");
+    }
+
+    #[test]
+    fn a_mistyped_criticality_gives_life_support_no_vlan() {
+        let mut hospital = hospital();
+
+        let warnings = import(&mut hospital, &[("vent", Field::Criticality, "diagnostic")]);
+        assert!(warnings.contains("vent gets no VLAN"), "{warnings}");
+        import(
+            &mut hospital,
+            &[("vent", Field::Criticality, "life-support")],
+        );
+        assert_eq!(hospital.vlans(), [(mac(1), 30)]);
+
+        import(&mut hospital, &[("vent", Field::Criticality, "diagnostic")]);
+        hospital.assign("icu", &[]);
+        assert_eq!(hospital.vlans(), [(mac(1), 30), (mac(2), 30)]);
+    }
+
+    #[test]
+    fn a_retirement_ends_the_quarantine_of_an_isolated_device_and_not_of_a_revoked_one() {
+        for (state, ends) in [(DeviceState::Active, true), (DeviceState::Revoked, false)] {
+            let mut hospital = hospital();
+            hospital.site.documents.settings.value.quarantine_vlan = 666;
+            hospital.contain("pump", ContainLevel::Isolate, &[]);
+            hospital.device("pump").state = state;
+
+            let change = Change::Retire(&["pump".to_owned()]);
+            let warnings = make(&mut hospital, Edit::Change(change));
+            assert_eq!(warnings.contains("ends the quarantine"), ends, "{warnings}");
+        }
     }
 
     #[test]

@@ -22,6 +22,9 @@ pub struct SwitchEffect {
     /// Whether the device is spared from the quarantine.
     #[serde(skip)]
     pub is_left_out: bool,
+    /// Whether the device may be in the quarantine VLAN, although Ward should have moved it out.
+    #[serde(skip)]
+    pub may_be_stuck: bool,
 }
 
 /// The worst first.
@@ -43,12 +46,25 @@ pub enum SwitchState {
 }
 
 impl SwitchEffect {
+    fn pending(clause: impl std::fmt::Display) -> Self {
+        Self::new(SwitchState::Pending, format!("pending: {clause}"))
+    }
+
     fn new(state: SwitchState, message: impl Into<String>) -> Self {
         Self {
             state,
             message: message.into(),
             is_unplugged: false,
             is_left_out: false,
+            may_be_stuck: false,
+        }
+    }
+
+    fn of_failed_release(self) -> Self {
+        Self {
+            message: format!("{}. It may still be in the quarantine VLAN", self.message),
+            may_be_stuck: true,
+            ..self
         }
     }
 }
@@ -63,9 +79,12 @@ pub fn switch_effect(
 ) -> Option<SwitchEffect> {
     let mut effect = of_order(settings, reports, device_id, order)?;
 
-    if order.level >= ContainLevel::Isolate
-        && let Some(clause) = failed_release(reports.unwrap_or_default(), device_id)
-    {
+    if order.level < ContainLevel::Isolate {
+        let has_failed = effect.state < SwitchState::Requested && !effect.is_unplugged;
+        if has_failed && !settings.hosts.is_empty() {
+            effect = effect.of_failed_release();
+        }
+    } else if let Some(clause) = stuck_address(reports.unwrap_or_default(), device_id) {
         effect.message = format!("{}. {clause}", effect.message);
     }
     Some(effect)
@@ -74,7 +93,12 @@ pub fn switch_effect(
 /// What can be said of an order while the cluster does not say whether it has a quarantine VLAN.
 #[must_use]
 pub fn unread_switch_effect(order: &Containment) -> Option<SwitchEffect> {
-    may_concern_switches(order).then(|| SwitchEffect::new(SwitchState::Unknown, NO_SETTINGS))
+    let effect = SwitchEffect::new(SwitchState::Unknown, NO_SETTINGS);
+
+    if order.level >= ContainLevel::Isolate {
+        return Some(effect);
+    }
+    may_concern_switches(order).then(|| effect.of_failed_release())
 }
 
 /// A device's first order has replaced no isolation.
@@ -150,7 +174,7 @@ fn is_listed(reports: Option<&[RadiusHost]>, device_id: &str) -> bool {
 
 /// The quarantine of an isolated device's address ends when life support joins its port, or when
 /// the address is corrected. Returns a sentence if the switch has not followed.
-fn failed_release(hosts: &[RadiusHost], device_id: &str) -> Option<String> {
+fn stuck_address(hosts: &[RadiusHost], device_id: &str) -> Option<String> {
     let mut releases = Vec::new();
     for host in hosts {
         let own = host.orders.iter().filter(|it| it.device_id == device_id);
@@ -236,7 +260,7 @@ fn of_mac(orders: &[(&RadiusHost, &RadiusOrder)]) -> SwitchEffect {
             "{} gives it the quarantine VLAN, and another host does not",
             host.id
         );
-        return SwitchEffect::new(SwitchState::Pending, message);
+        return SwitchEffect::pending(message);
     }
 
     for (host, order) in orders {
@@ -297,7 +321,7 @@ fn of_requests(
     let acknowledged = first(|order| &order.acknowledged);
 
     if acknowledged.is_none() && orders.iter().any(|(_, order)| order.untried > 0) {
-        return SwitchEffect::new(SwitchState::Pending, "a switch has not answered yet");
+        return SwitchEffect::pending("a switch has not answered yet");
     }
     if let Some(refusal) = first(|order| &order.refused).filter(|_| acknowledged.is_none()) {
         return SwitchEffect::new(SwitchState::NotApplied, format!("not moved: {refusal}"));
@@ -341,7 +365,7 @@ fn pending(host: &RadiusHost) -> SwitchEffect {
         error => format!("{} does not give the new answer: {error}", host.id),
     };
 
-    SwitchEffect::new(SwitchState::Pending, message)
+    SwitchEffect::pending(message)
 }
 
 const NO_QUARANTINE_VLAN: &str = "not quarantined: no VLAN is set with `ward vlan quarantine`";
@@ -486,7 +510,7 @@ mod tests {
         let warning = "02:00:00:00:00:03 is to leave the quarantine VLAN, and may still be there";
 
         // The quarantine VLAN was switched off.
-        assert_eq!(effect(&report, 0, ContainLevel::None).state, NotApplied);
+        assert!(effect(&report, 0, ContainLevel::None).may_be_stuck);
         assert!(
             effect(&report, 0, ContainLevel::Isolate)
                 .message
@@ -510,7 +534,7 @@ mod tests {
     #[test]
     fn without_the_settings_a_release_is_unknown() {
         let mut order = order(ContainLevel::None);
-        assert_eq!(unread_switch_effect(&order).unwrap().state, Unknown);
+        assert!(unread_switch_effect(&order).unwrap().may_be_stuck);
 
         order.epoch = 1;
         assert_eq!(unread_switch_effect(&order), None);

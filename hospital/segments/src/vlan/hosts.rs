@@ -24,7 +24,8 @@ pub fn host_status(id: &str, reports: &[RadiusHost], digest: Option<&str>) -> St
                 "it retains former VLANs that the cluster has lost or changed, of {}",
                 first_of(&host.retained, NAMES_SHOWN)
             ),
-            "name each with `ward vlan assign SEGMENT --include DEVICE` or `ward vlan remove`",
+            "name each with `ward vlan assign SEGMENT --include DEVICE` or `ward vlan remove`; \
+             first add a device again if a restore has lost it",
         );
     }
 

@@ -6,7 +6,7 @@
 //! * What switching a segment's assignment on or off writes: `switchover.rs`
 //! * Whom a critical device depends on: `dependents.rs`
 //! * Which MAC addresses an order quarantines: `quarantine.rs`
-//! * What a RADIUS host retains against the cluster: `retention.rs`
+//! * What a RADIUS host retains against the cluster: `retention.rs`, `restored_orders.rs`
 //! * Where switches have seen MAC addresses: `sessions.rs`
 //! * What has become of an order at the switch: `effect.rs`; the state of the hosts: `hosts.rs`
 
@@ -18,6 +18,7 @@ mod hosts;
 mod mac;
 mod membership;
 mod quarantine;
+mod restored_orders;
 mod retention;
 mod sessions;
 mod switchover;
@@ -37,6 +38,7 @@ pub use inventory::radius::load_settings;
 pub use kms_client::documents::{RadiusSettings, VlanEntry};
 pub use mac::Mac;
 pub use quarantine::Quarantine;
+pub use restored_orders::EndedOrders;
 pub use retention::Retention;
 pub use sessions::{Sessions, describe_port};
 pub use switchover::{Switchover, remove_entries};

@@ -23,6 +23,8 @@ pub struct Switchover<'a> {
     dependents: Dependents<'a>,
     /// By device: the addresses that it no longer has, and whose entries remain.
     former_macs: BTreeMap<String, Vec<Mac>>,
+    /// The devices to which a RADIUS host gives another VLAN than `before`.
+    retained: BTreeSet<String>,
 }
 
 impl<'a> Switchover<'a> {
@@ -47,9 +49,15 @@ impl<'a> Switchover<'a> {
             after: Assignments::new(&documents, &site.declared),
             dependents: Dependents::new(&site.declared, &before, observations),
             former_macs: former_macs(&before),
+            retained: BTreeSet::new(),
             documents,
             before,
         }
+    }
+
+    /// Notes that a RADIUS host gives these devices a VLAN that the cluster has lost.
+    pub fn set_retained(&mut self, devices: impl IntoIterator<Item = String>) {
+        self.retained = devices.into_iter().collect();
     }
 
     /// The devices that are to get the VLAN, or to lose it. Their `vlan` is the present one.
@@ -76,7 +84,8 @@ impl<'a> Switchover<'a> {
 
     #[must_use]
     pub fn changes(&self, member: &Assignment) -> bool {
-        self.changes_vlan(member) || self.former_macs.contains_key(&member.device)
+        let id = &member.device;
+        self.changes_vlan(member) || self.former_macs.contains_key(id) || self.retained.contains(id)
     }
 
     /// Why a member changes only if it is named; a clause for people.
@@ -268,12 +277,26 @@ mod tests {
     use inventory::Field;
 
     use super::super::testing::{Hospital, mac};
+    use super::Switchover;
 
     fn with_pump_and_ventilator() -> Hospital {
         let mut hospital = Hospital::new();
         hospital.enroll("pump", 1, "diagnostic", &["10.3.0.7"]);
         hospital.enroll("vent", 2, "life-support", &["10.3.0.8"]);
         hospital
+    }
+
+    #[test]
+    fn naming_a_device_changes_the_vlan_that_a_host_retains() {
+        let mut hospital = Hospital::new();
+        hospital.enroll("vent", 1, "life-support", &["10.3.0.7"]);
+        hospital.assign("icu", &["vent"]);
+        let vent = hospital.assignment("vent");
+
+        let mut switchover = Switchover::new(&hospital.site, &hospital.observations, "icu", 30);
+        assert!(!switchover.changes(&vent));
+        switchover.set_retained(["vent".to_owned()]);
+        assert!(switchover.changes(&vent));
     }
 
     #[test]

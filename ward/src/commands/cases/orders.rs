@@ -228,12 +228,8 @@ async fn check_returns(client: &Client, ids: impl Iterator<Item = &String>) -> R
         .take(NOTES_MAX)
         .for_each(print_plain);
 
-    let mut unconfirmed = Vec::new();
-    for (device, effect) in &effects {
-        if switches.is_unconfirmed(effect).await {
-            unconfirmed.push(&device.id);
-        }
-    }
+    let stuck = effects.iter().filter(|(_, effect)| effect.may_be_stuck);
+    let unconfirmed = Vec::from_iter(stuck.map(|(device, _)| &device.id));
     if unconfirmed.is_empty() {
         return Ok(());
     }

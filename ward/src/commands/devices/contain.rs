@@ -224,15 +224,7 @@ pub(super) async fn release(
         );
 
         let unconfirmed = port.filter(|it| it.state != FirewallState::Applied);
-        let mut failure = unconfirmed.map(|it| Failure::new(Reason::DEADLINE, it.message));
-        if let Some(effect) = &switch
-            && switches.is_unconfirmed(effect).await
-        {
-            let why = &effect.message;
-            let sentence =
-                format!("it is released, but may still be in the quarantine VLAN: {why}");
-            failure.get_or_insert(Failure::new(Reason::DEADLINE, sentence));
-        }
+        let failure = unconfirmed.map(|it| Failure::new(Reason::DEADLINE, it.message));
 
         let report = ReportView::new(device, Some(true), Vec::new());
         Outcome::ordered(report, failure).with_effects((firewall, switch))

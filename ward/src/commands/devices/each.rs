@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::view::{AnswerView, ReportView};
 use crate::arguments::GlobalOptions;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::known_device;
 use crate::output::{Output, print};
 use crate::progress;
@@ -33,11 +33,18 @@ impl Outcome {
         }
     }
 
-    /// With what the order has done in the network.
+    /// With what the order has done in the network. A quarantine that may not have ended fails.
     pub(super) fn with_effects(
         mut self,
         (firewall, switch): (Option<FirewallEffect>, Option<SwitchEffect>),
     ) -> Self {
+        if switch.as_ref().is_some_and(|effect| effect.may_be_stuck) {
+            let sentence = "this is recorded, but the device may still be in the quarantine VLAN; \
+                            end its session at the switch";
+            self.failure
+                .get_or_insert(Failure::new(Reason::DEADLINE, sentence));
+        }
+
         if let Some(report) = &mut self.report {
             report.firewall = firewall;
             report.switch = switch;

@@ -11,6 +11,7 @@ use segments::vlan::{
 };
 use serde::Serialize;
 
+use super::reports::read_reports;
 use super::results::{Explained, NAMES_SHOWN, invalid};
 use crate::critical_devices::CriticalArguments;
 use crate::dialog::Dialog;
@@ -125,8 +126,14 @@ async fn switch_over(
     arguments: &UnassignArguments,
     (vlan, may_move): (u32, bool),
 ) -> Result<(), Failure> {
-    let observations = Box::pin(Observations::load(client, site)).await?;
-    let switchover = Switchover::new(site, &observations, &arguments.segment, vlan);
+    let (observations, reports) = futures::join!(
+        Box::pin(Observations::load(client, site)),
+        Box::pin(read_reports(client)),
+    );
+    let observations = observations?;
+
+    let mut switchover = Switchover::new(site, &observations, &arguments.segment, vlan);
+    switchover.set_retained(reports.into_iter().flatten().flat_map(|host| host.retained));
 
     let named = named_devices(&switchover, &arguments.critical)?;
     let outcome = Outcome::of(&switchover, arguments, vlan, &named);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use common::text::first_of;
 use kms_client::Client;
-use segments::vlan::{Assignments, Observations, VlanSite};
+use segments::vlan::{Assignments, Observations, Quarantine, VlanSite};
 
 use super::results::NAMES_SHOWN;
 use crate::error::Failure;
@@ -15,7 +15,10 @@ pub(super) async fn run(client: &Client, out: &OutArguments) -> Result<(), Failu
     let site = VlanSite::load(client).await?;
     let assignments = Assignments::new(&site.documents, &site.declared);
     let observations = Observations::load_sessions(client, &site).await?;
-    let quarantines = site.quarantines(&assignments, &observations.sessions);
+    let mut quarantines = site.quarantines(&assignments, &observations.sessions);
+    if !site.documents.settings.value.hosts.is_empty() {
+        leave_out_unknown_ports(&mut quarantines, &observations);
+    }
 
     let mut rows = BTreeMap::new();
     for (mac, entry) in assignments
@@ -67,6 +70,20 @@ pub(super) async fn run(client: &Client, out: &OutArguments) -> Result<(), Failu
     }
     print_omissions(&assignments);
     Ok(())
+}
+
+/// The accounting that is missing now may show life support on the same port.
+fn leave_out_unknown_ports(quarantines: &mut [Quarantine], observations: &Observations) {
+    let Some(gap) = &observations.gap else {
+        return;
+    };
+
+    for quarantine in quarantines.iter_mut().filter(|it| it.left_out.is_empty()) {
+        let mac = quarantine.mac.as_ref();
+        if mac.is_some_and(|mac| !observations.sessions.0.contains_key(mac)) {
+            quarantine.left_out = format!("life support may share its switch port ({gap})");
+        }
+    }
 }
 
 fn print_omissions(assignments: &Assignments) {

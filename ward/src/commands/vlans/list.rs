@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use collector_api::v1::{GetCollectorStatusRequest, RadiusHost};
-use common::error::Error;
+use collector_api::v1::RadiusHost;
 use common::status::Status;
 use kms_client::Client;
 use segments::vlan::{
-    Assignment, Assignments, Mac, Observations, Quarantine, Sessions, VlanSite, host_status,
+    Assignment, Assignments, Mac, Observations, Quarantine, Sessions, SwitchState, VlanSite,
+    host_status, lasting_switch_effect,
 };
 use serde::Serialize;
 use sys::terminal::visible_value;
 
+use super::reports::{read_reports, retaining_host};
 use super::results::{cell, invalid};
 use crate::error::Failure;
 use crate::listing::count_line;
@@ -73,6 +74,7 @@ pub(super) async fn run(
         Box::pin(read_reports(client)),
     );
     let mut devices = device_views(&site, &assignments, &observations?.sessions);
+    add_reports(&mut devices, &site, reports.as_deref().ok());
     let device_count = devices.len();
     devices.retain(|view| {
         let segment = &view.assignment.segment;
@@ -96,16 +98,6 @@ pub(super) async fn run(
         device_count,
     };
     print(format, &view)
-}
-
-async fn read_reports(client: &Client) -> Result<Vec<RadiusHost>, Error> {
-    let endpoint = client.collector_endpoint().await?;
-    let endpoint = endpoint.ok_or_else(|| Error::invalid("no collector is registered"))?;
-
-    let collector = inventory::collector_client(client, &endpoint)?;
-    let status = collector.get_collector_status(GetCollectorStatusRequest {});
-    let status = inventory::within(&collector, inventory::limits::COLLECTOR_STATUS_WAIT, status);
-    Ok(status.await?.radius_hosts)
 }
 
 fn device_views<'a>(
@@ -159,6 +151,38 @@ fn device_views<'a>(
         }
     });
     views.collect()
+}
+
+/// Adds where RADIUS hosts and switches differ from the cluster. `reports` is `None` if the
+/// collector has not answered.
+fn add_reports(views: &mut [DeviceView<'_>], site: &VlanSite, reports: Option<&[RadiusHost]>) {
+    let settings = &site.documents.settings.value;
+    let devices = site.declared.devices.iter();
+    let ordered = devices.filter(|it| it.containment.ordered_ms != 0 && !settings.hosts.is_empty());
+    let orders = BTreeMap::from_iter(ordered.map(|it| (&it.id, &it.containment)));
+
+    for view in views {
+        let Assignment { device, vlan, .. } = view.assignment;
+
+        if let Some(host) = retaining_host(reports.unwrap_or_default(), device) {
+            view.notes
+                .push(format!("not in force: {host} gives it its former VLAN"));
+        }
+
+        let order = orders.get(device);
+        let effect = order.and_then(|it| lasting_switch_effect(settings, reports, device, it));
+        if let Some(effect) = effect.filter(|it| it.state < SwitchState::Quarantined) {
+            view.is_quarantined &= !effect.is_left_out;
+            view.notes.retain(|note| !effect.message.contains(note));
+            view.notes.push(effect.message);
+        } else if !view.is_quarantined && view.observed_vlan != 0 {
+            let is_in_quarantine = view.observed_vlan == settings.quarantine_vlan;
+            if is_in_quarantine || ![0, view.observed_vlan].contains(vlan) {
+                view.notes
+                    .push("its switch has it in another VLAN".to_owned());
+            }
+        }
+    }
 }
 
 /// Why a device lacks the VLAN of its segment.

@@ -5,6 +5,7 @@ mod export;
 mod hosts;
 mod list;
 mod quarantine;
+mod reports;
 mod results;
 mod sessions;
 
