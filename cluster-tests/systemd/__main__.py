@@ -1,4 +1,4 @@
-"""Tests boxes and the playbook under systemd. Needs root; see docs/development/testing.md."""
+"""Tests hosts under systemd. Needs root; see docs/development/testing.md."""
 
 import argparse
 import os
@@ -17,6 +17,7 @@ from measurements import run_idle, run_throughput
 from package import REPOSITORY, build_package
 from pilot import Pilot
 from processes import Failure, confine, is_confined, run
+from radius import Radius
 from takeover import Takeover
 from trial import run_trial
 
@@ -47,6 +48,8 @@ def main() -> int:
 
     has_playbook = arguments.mode in PLAYBOOK_MODES
     tools = TOOLS | PLAYBOOK_TOOLS if has_playbook else TOOLS
+    if arguments.mode == "radius":
+        tools = tools | {"radclient": "freeradius-utils"}
     if missing := [package for tool, package in tools.items() if not shutil.which(tool)]:
         raise Failure(f"programs are missing: apt-get install {' '.join(missing)}")
 
@@ -88,6 +91,9 @@ def run_mode(arguments: argparse.Namespace, hospital: Hospital) -> bool:
     package = build_package(arguments.program, arguments.commit)
     if arguments.mode == "faults":
         return run_faults(Bed(hospital, package), seeded(), arguments.actions, arguments.boots)
+    if arguments.mode == "radius":
+        Radius(hospital, package).run()
+        return True
     if arguments.mode == "idle":
         return run_idle(Bed(hospital, package), arguments.minutes)
 
@@ -107,15 +113,16 @@ def parse_arguments() -> argparse.Namespace:
     upgrade = modes.add_parser("upgrade", help="a box of a release gets the package")
     idle = modes.add_parser("idle", help="CPU, writes and processes of an idle box")
     throughput = modes.add_parser("throughput", help="two boxes in alternation")
+    radius = modes.add_parser("radius", help="a RADIUS host is set up, and boots without Ward")
     install = modes.add_parser("install", help="the playbook sets up empty hosts")
     pilot = modes.add_parser("pilot", help="two hosts: console, mails, growth and removal")
     fire = modes.add_parser("fire", help="a hardened site is restored on empty hosts")
     takeover = modes.add_parser("takeover", help="it upgrades a release that was set up by hand")
     modes.add_parser("hosts", help="boots empty hosts for your own trial, and waits")
 
-    for mode in (faults, upgrade, idle, throughput, install, pilot, fire, takeover):
+    for mode in (faults, upgrade, idle, throughput, radius, install, pilot, fire, takeover):
         mode.add_argument("program", type=program, help="a build of ward")
-    for mode in (faults, upgrade, idle, throughput):
+    for mode in (faults, upgrade, idle, throughput, radius):
         mode.add_argument("--commit", help="of its units [default: the working tree]")
     for mode in (upgrade, throughput, takeover):
         mode.add_argument("former_program", type=program, help="an earlier build")

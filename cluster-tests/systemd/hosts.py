@@ -14,12 +14,13 @@ from processes import CGROUPS, Failure, in_cgroup, remove_cgroup, run, start, wa
 CODENAMES = {12: "bookworm", 13: "trixie"}
 # All but the first line are for the playbook. These hosts reach no mirror of Debian.
 PACKAGES = (
-    "systemd-sysv,dbus,nftables,iproute2,passwd,"
+    "systemd-sysv,dbus,nftables,iproute2,passwd,procps,freeradius,"
     "openssh-server,sudo,python3,python3-apt,keepalived,curl,ieee-data,sshfs,"
     "prometheus,prometheus-alertmanager,prometheus-node-exporter"
 )
 UNUSED_UNITS = (
     "ssh",
+    "freeradius",
     "keepalived",
     "prometheus",
     "prometheus-alertmanager",
