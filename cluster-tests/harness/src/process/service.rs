@@ -194,13 +194,30 @@ fn append(log: &Path) -> fs::File {
     file
 }
 
-/// Sends a signal; a process that has ended is fine.
+/// Sends a signal; a process that has ended is fine. After `STOP`, no thread of it answers.
 pub fn signal(pid: Pid, signal: Signal) {
     match rustix::process::kill_process(pid, signal) {
         Ok(()) | Err(rustix::io::Errno::SRCH) => {}
         Err(error) => panic!("cannot signal {pid:?}: {error}"),
     }
+
+    // On a busy machine, the other threads go on until the one with the signal is scheduled.
+    if signal == Signal::STOP {
+        wait::within(STOP_WAIT, || (!has_active_thread(pid)).then_some(()));
+    }
 }
+
+fn has_active_thread(pid: Pid) -> bool {
+    let threads = fs::read_dir(format!("/proc/{}/task", pid.as_raw_nonzero()));
+
+    threads.into_iter().flatten().flatten().any(|thread| {
+        let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
+        stat.contains(") R ") || stat.contains(") S ")
+    })
+}
+
+/// A thread in a call to a file system that hangs may not stop at all.
+const STOP_WAIT: Duration = Duration::from_secs(5);
 
 /// Whether a process is there, and not only waiting to be counted by its parent.
 pub fn is_alive(pid: Pid) -> bool {
