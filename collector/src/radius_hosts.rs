@@ -114,10 +114,11 @@ impl RadiusHosts {
         hosts.collect()
     }
 
-    /// The latest of each MAC address, and the hosts that have sent all theirs.
+    /// The latest of each MAC address, and the hosts that have sent all theirs and have no fault.
     pub(crate) fn sessions(&self) -> (Sessions, Vec<String>) {
         let reports = self.lock();
-        let hosts = reports.hosts.iter().filter(|(_, it)| it.sessions.is_some());
+        let hosts = reports.hosts.iter();
+        let hosts = hosts.filter(|(_, it)| it.sessions.is_some() && it.report.error.is_empty());
 
         (
             reports.sessions.clone(),
@@ -249,6 +250,24 @@ mod tests {
             Vec::from_iter(lacked.iter().map(|it| &it.mac)),
             ["02:00:00:00:00:01"]
         );
+    }
+
+    #[test]
+    fn the_sessions_of_a_host_with_a_fault_do_not_count_as_all() {
+        let hosts = RadiusHosts::default();
+        report(&hosts, "a", NOW_MS, (1, "7", 0));
+        assert_eq!(hosts.sessions().1, ["a"]);
+
+        let request = ReportRadiusRequest {
+            host: Some(RadiusHost {
+                error: "it cannot read its accounting".to_owned(),
+                ..RadiusHost::default()
+            }),
+            ..ReportRadiusRequest::default()
+        };
+        let now = (sys::clock::monotonic(), NOW_MS);
+        hosts.note("a".to_owned(), request, now).unwrap();
+        assert!(hosts.sessions().1.is_empty());
     }
 
     #[test]

@@ -22,6 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use super::cluster::{Demands, Reading, read_cluster};
 use super::entries::{Answer, Answers, EntriesFile};
+use super::orders::Orders;
 use super::server::Server;
 use super::settings::{Folder, Settings, Switch};
 use super::state::State;
@@ -91,6 +92,8 @@ struct Shared {
     unreported: BTreeSet<Mac>,
     /// Whether the collector has just said which ports the other hosts have seen shared.
     knows_other_hosts: bool,
+    /// Whether its own accounting cannot be read now.
+    lacks_accounting: bool,
     /// Whether ports or that knowledge have changed since the last decision.
     has_new_ports: bool,
     /// A decision waits for the next answer of the collector.
@@ -123,7 +126,11 @@ impl Follower<'_> {
             {
                 self.exchange_ports(demands).await;
             }
-            let accounting = self.read_accounting();
+            let accounting = server.check_accounting().await;
+            let accounting = accounting.and_then(|()| self.read_accounting());
+            self.shared
+                .borrow_mut()
+                .set_lacks_accounting(accounting.is_err());
 
             let mut loaded = Ok(());
             if let Some(demands) = demands {
@@ -131,12 +138,7 @@ impl Follower<'_> {
                 loaded = Box::pin(self.load(&mut server, target)).await;
             }
 
-            let failures = [
-                loaded,
-                accounting,
-                server.check_accounting(),
-                self.store_if_older(STORE_INTERVAL),
-            ];
+            let failures = [loaded, accounting, self.store_if_older(STORE_INTERVAL)];
             let failure = failures.into_iter().find_map(Result::err);
             self.set_error(failure.map(|it| it.sentence().to_owned()).or(error));
 
@@ -368,6 +370,11 @@ impl Shared {
         self.changed_at.get_or_insert_with(sys::clock::monotonic);
     }
 
+    fn set_lacks_accounting(&mut self, is_lacking: bool) {
+        self.has_new_ports |= self.lacks_accounting != is_lacking;
+        self.lacks_accounting = is_lacking;
+    }
+
     /// `None` if the collector has not answered.
     fn note_ports(&mut self, shared_ports: Option<Vec<SwitchSession>>) {
         self.has_new_ports |= self.knows_other_hosts != shared_ports.is_some();
@@ -402,8 +409,18 @@ impl Shared {
             .update(&site.declared.devices, &mut self.quarantines);
 
         let has_other_hosts = site.documents.settings.value.hosts.len() > 1;
-        if has_other_hosts && !self.knows_other_hosts {
-            postpone_unseen(&mut self.quarantines, state);
+        if self.lacks_accounting {
+            postpone(&mut self.quarantines, &state.orders, |_| {
+                Some(NO_ACCOUNTING)
+            });
+        } else if has_other_hosts && !self.knows_other_hosts {
+            // Another host may have the accounting of a device.
+            postpone(&mut self.quarantines, &state.orders, |mac| {
+                let session = state.accounting.sessions.0.get(mac);
+                session
+                    .is_none_or(|it| it.has_ended)
+                    .then_some(UNKNOWN_PORT)
+            });
         }
 
         let devices = site.declared.devices.iter();
@@ -469,22 +486,28 @@ impl Shared {
     }
 }
 
-/// Another host may have the accounting of a device, and know that life support is on its port.
-fn postpone_unseen(quarantines: &mut [Quarantine], state: &State) {
-    let in_force = BTreeSet::from_iter(state.orders.quarantined().map(|(mac, _)| mac));
+/// Leaves out each quarantine that has not begun, and for whose address there is a `reason`.
+fn postpone(
+    quarantines: &mut [Quarantine],
+    orders: &Orders,
+    reason: impl Fn(&Mac) -> Option<&'static str>,
+) {
+    let in_force = BTreeSet::from_iter(orders.quarantined().map(|(mac, _)| mac));
 
     for quarantine in quarantines.iter_mut().filter(|it| it.left_out.is_empty()) {
-        let Some(mac) = &quarantine.mac else {
-            continue;
-        };
+        let mac = quarantine
+            .mac
+            .as_ref()
+            .filter(|mac| !in_force.contains(mac));
 
-        let session = state.accounting.sessions.0.get(mac);
-        if !in_force.contains(mac) && session.is_none_or(|session| session.has_ended) {
-            UNKNOWN_PORT.clone_into(&mut quarantine.left_out);
+        if let Some(reason) = mac.and_then(&reason) {
+            reason.clone_into(&mut quarantine.left_out);
         }
     }
 }
 
+const NO_ACCOUNTING: &str = "a RADIUS host cannot read its accounting, which may show life support \
+                             on its port; see `ward vlan list`";
 const UNKNOWN_PORT: &str = "a RADIUS host lacks its accounting, and waits for the collector to say \
                             whether life support shares its port";
 

@@ -33,6 +33,7 @@ pub(super) struct Server<'a> {
     modified_s: u64,
     /// The folder to which FreeRADIUS has last said that it writes accounting.
     accounting: Option<PathBuf>,
+    was_queried: bool,
 }
 
 /// What FreeRADIUS answers for a MAC address.
@@ -58,6 +59,7 @@ impl<'a> Server<'a> {
             reloads: 0,
             modified_s: 0,
             accounting: None,
+            was_queried: false,
         }
     }
 
@@ -105,7 +107,12 @@ impl<'a> Server<'a> {
     }
 
     /// A folder that stays empty would hide that life support shares a port.
-    pub(super) fn check_accounting(&self) -> Result<(), Failure> {
+    pub(super) async fn check_accounting(&mut self) -> Result<(), Failure> {
+        // `load` reports it if FreeRADIUS does not answer.
+        if !std::mem::replace(&mut self.was_queried, true) {
+            drop(self.marker().await);
+        }
+
         let Some(written) = &self.accounting else {
             return Ok(());
         };

@@ -79,6 +79,18 @@ fn assert_mistyped_accounting_folder_is_a_fault(ward: &Ward<'_>, host: &mut Radi
         list.contains("radacct/ward; set `accounting`")
             .then_some(())
     });
+
+    // It cannot know who shares the port.
+    ward.json("vlan quarantine 666");
+    ward.json("device contain pc --level isolate");
+    ward.wait_for_switch("pc", "not_applied", "cannot read its accounting");
+    assert_eq!(host.authenticate(PC), Some(120));
+
+    host.configure(false);
+    host.start_follower();
+    until("the quarantine begins", || {
+        (host.authenticate(PC) == Some(666)).then_some(())
+    });
 }
 
 fn assert_only_mac_authentication_gets_it(host: &RadiusHost) {
@@ -254,7 +266,8 @@ fn two_hosts_spare_the_port_of_life_support_and_both_must_confirm() {
 
         // A host that was killed may have repeated a request.
         let earlier = switch.requests(PC);
-        ward.json("device contain pc --level isolate --include vent");
+        let included = ward.text("device contain pc --level isolate --include vent");
+        assert!(included.contains("switch port or box: vent"), "{included}");
         ward.wait_for_switch("pc", "requested", "");
         until("both hosts have sent their request", || {
             (switch.requests(PC) >= earlier + 2).then_some(())

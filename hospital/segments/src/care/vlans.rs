@@ -56,7 +56,7 @@ pub(super) async fn guard_vlans(client: &Client, edit: Edit<'_>) -> Result<Vec<S
     let comparison = Comparison::new(&site, edit);
 
     let mut observations = Observations::default();
-    if comparison.changed_macs().next().is_some() {
+    if comparison.changed_macs().next().is_some() || !comparison.after.quarantined.is_empty() {
         observations = Box::pin(Observations::load(client, &site)).await?;
     }
 
@@ -160,16 +160,17 @@ impl Answers {
     }
 }
 
-struct Comparison {
+struct Comparison<'a> {
+    site: &'a VlanSite,
+    edited: VlanSite,
     before: Answers,
     after: Answers,
-    declared: Declared,
     /// The devices that are declared as life support before the edit.
     life_support: BTreeSet<String>,
 }
 
-impl Comparison {
-    fn new(site: &VlanSite, edit: Edit<'_>) -> Self {
+impl<'a> Comparison<'a> {
+    fn new(site: &'a VlanSite, edit: Edit<'_>) -> Self {
         let edited = edit.apply(site);
         let devices = site.declared.devices.iter();
         let life_support = devices.filter(|it| declared_criticality(it) == MOST_CRITICAL);
@@ -177,7 +178,8 @@ impl Comparison {
         Self {
             before: Answers::of(site),
             after: Answers::of(&edited),
-            declared: edited.declared,
+            site,
+            edited,
             life_support: life_support.map(|device| device.id.clone()).collect(),
         }
     }
@@ -207,7 +209,8 @@ impl Comparison {
 
     /// No I/O and no clock.
     fn decide(&self, observations: &Observations) -> (EntryWrites, Vec<String>) {
-        let dependents = Dependents::new(&self.declared, &self.after.assignments, observations);
+        let dependents =
+            Dependents::new(&self.edited.declared, &self.after.assignments, observations);
         let mut writes = EntryWrites::new();
         let mut warnings = Vec::new();
         let mut moved = BTreeSet::new();
@@ -240,6 +243,7 @@ impl Comparison {
         }
         warnings.extend(self.outdated_entries(&writes));
         warnings.extend(self.ended_quarantines());
+        warnings.extend(self.begun_quarantines(&observations.sessions));
         (writes, warnings)
     }
 
@@ -322,6 +326,28 @@ impl Comparison {
             let user = self.after.assignments.devices.get(&entry.device)?;
             (is_outdated && is_retained).then(|| retained_warning(user, mac, entry.vlan, STORED))
         })
+    }
+
+    /// Those that were left out for the sake of a device that the edit no longer protects.
+    fn begun_quarantines(&self, sessions: &Sessions) -> Vec<String> {
+        let before = self.site.quarantines(&self.before.assignments, sessions);
+        let left_out = before.iter().filter(|it| !it.left_out.is_empty());
+        let left_out = BTreeSet::from_iter(left_out.filter_map(|it| it.mac.as_ref()));
+
+        let after = self.edited.quarantines(&self.after.assignments, sessions);
+        let begun = after.iter().filter(|it| it.left_out.is_empty());
+        let sentences = begun.filter_map(|quarantine| {
+            let mac = quarantine
+                .mac
+                .as_ref()
+                .filter(|mac| left_out.contains(mac))?;
+            Some(format!(
+                "this begins the quarantine of {} at {mac}, which may cut off others on its switch \
+                 port; undo the edit to end it",
+                quarantine.device
+            ))
+        });
+        sentences.collect()
     }
 
     fn ended_quarantines(&self) -> impl Iterator<Item = String> {
@@ -451,6 +477,22 @@ mod tests {
         import(&mut hospital, &[("vent", Field::Criticality, "diagnostic")]);
         hospital.assign("icu", &[]);
         assert_eq!(hospital.vlans(), [(mac(1), 30), (mac(2), 30)]);
+    }
+
+    #[test]
+    fn an_edit_that_begins_the_quarantine_of_a_shared_port_says_so() {
+        let mut hospital = hospital();
+        hospital.site.documents.settings.value.quarantine_vlan = 666;
+        hospital.contain("pump", ContainLevel::Isolate, &[]);
+        hospital.plug(1, "7", 30);
+        hospital.plug(2, "7", 30);
+
+        assert_eq!(import(&mut hospital, &[("vent", Field::Model, "V5")]), "");
+        let warnings = import(&mut hospital, &[("vent", Field::Criticality, "diagnostic")]);
+        assert!(
+            warnings.contains("begins the quarantine of pump"),
+            "{warnings}"
+        );
     }
 
     #[test]

@@ -44,6 +44,14 @@ pub(super) async fn contain(
         check_services().await?;
     }
     let guard = OrderGuard::new(client, ids, order.level, &arguments.order.include);
+    if arguments.dry_run || !arguments.yes {
+        Box::pin(impact::warn_of_included(
+            client,
+            order.level,
+            &arguments.order.include,
+        ))
+        .await;
+    }
     if arguments.dry_run {
         print_warnings(guard.preview().await);
         route_checks::addresses(client, ids, order.level).await;
@@ -134,6 +142,13 @@ pub(super) async fn revoke(
 ) -> Result<(), Failure> {
     let ids = &arguments.devices.ids;
     if !arguments.yes {
+        let included = &arguments.order.include;
+        Box::pin(impact::warn_of_included(
+            client,
+            ContainLevel::Revoke,
+            included,
+        ))
+        .await;
         impact::announce(client, ids, &ContainOrder::of(ContainLevel::Revoke)).await;
         confirm::confirm_devices(global, client, ids).await?;
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use common::text::first_of;
 use inventory::Impact;
+use inventory::radius::quarantine_vlan;
 use kms_client::Client;
 use kms_client::model::{ContainLevel, ContainOrder};
 use serde::Serialize;
@@ -14,7 +15,7 @@ use crate::containment::order::CLUSTER_WAIT;
 use crate::dialog::Dialog;
 use crate::error::{Failure, Reason};
 use crate::known_device::with_nearest;
-use crate::notices::print_notices;
+use crate::notices::{print_notices, print_plain};
 use crate::output::{Output, print};
 
 /// At a terminal, prints the effect of an order. Returns whether a person must confirm it. What
@@ -37,6 +38,21 @@ pub(super) async fn announce(client: &Client, ids: &[String], order: &ContainOrd
         dialog.show(visible_value(&impact.sentences.join(" ")));
     }
     impacts.values().any(|impact| impact.needs_confirmation)
+}
+
+/// Warns of what `--include` means at a switch, before the order.
+pub(super) async fn warn_of_included(client: &Client, level: ContainLevel, included: &[String]) {
+    if level < ContainLevel::Isolate || included.is_empty() {
+        return;
+    }
+
+    if let Some(vlan) = quarantine_vlan(client).await.filter(|vlan| *vlan != 0) {
+        let ids = first_of(included, 5);
+        print_plain(format!(
+            "warning: the quarantine VLAN {vlan} also cuts off each included device that shares \
+             the switch port or box: {ids}"
+        ));
+    }
 }
 
 pub(super) fn confirm(ids: &[String]) -> Result<(), Failure> {

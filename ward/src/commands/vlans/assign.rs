@@ -10,6 +10,7 @@ use segments::vlan::{
     remove_entries,
 };
 use serde::Serialize;
+use sys::terminal::visible_value;
 
 use super::reports::read_reports;
 use super::results::{Explained, NAMES_SHOWN, invalid};
@@ -174,6 +175,15 @@ fn named_devices<'a>(
         } = device;
         return Err(invalid(format!(
             "nothing was changed: {device} can get no VLAN, since {problem}"
+        )));
+    }
+
+    let is_member = |id: &String| switchover.members().any(|member| member.device == *id);
+    if let Some(id) = arguments.named().iter().find(|id| !is_member(id)) {
+        return Err(invalid(format!(
+            "nothing was changed: {} is no device of this segment. Check its id, and the --from of \
+             its routes or its model, with `ward vlan list`",
+            visible_value(id)
         )));
     }
 

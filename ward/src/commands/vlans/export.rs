@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use collector_api::v1::RadiusHost;
 use common::text::first_of;
 use kms_client::Client;
-use segments::vlan::{Assignments, Observations, Quarantine, VlanSite};
+use segments::vlan::{Assignments, Mac, Observations, Quarantine, VlanSite, host_status};
 
+use super::reports::read_reports;
 use super::results::NAMES_SHOWN;
-use crate::error::Failure;
+use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
 use crate::out_file::OutArguments;
 
@@ -17,7 +19,8 @@ pub(super) async fn run(client: &Client, out: &OutArguments) -> Result<(), Failu
     let observations = Observations::load_sessions(client, &site).await?;
     let mut quarantines = site.quarantines(&assignments, &observations.sessions);
     if !site.documents.settings.value.hosts.is_empty() {
-        leave_out_unknown_ports(&mut quarantines, &observations);
+        let reports = read_reports(client).await.unwrap_or_default();
+        agree_with_hosts(&mut quarantines, &reports)?;
     }
 
     let mut rows = BTreeMap::new();
@@ -72,18 +75,34 @@ pub(super) async fn run(client: &Client, out: &OutArguments) -> Result<(), Failu
     Ok(())
 }
 
-/// The accounting that is missing now may show life support on the same port.
-fn leave_out_unknown_ports(quarantines: &mut [Quarantine], observations: &Observations) {
-    let Some(gap) = &observations.gap else {
-        return;
-    };
+/// RADIUS hosts know of shared ports and of restores, which the cluster does not.
+fn agree_with_hosts(quarantines: &mut [Quarantine], hosts: &[RadiusHost]) -> Result<(), Failure> {
+    if let Some(host) = hosts.iter().find(|host| !host.retained.is_empty()) {
+        let status = host_status(&host.id, hosts, None);
+        let sentence = format!(
+            "nothing was exported: the RADIUS host {}: {status}",
+            host.id
+        );
+        return Err(Failure::new(Reason::CHECK_FAILED, sentence));
+    }
 
     for quarantine in quarantines.iter_mut().filter(|it| it.left_out.is_empty()) {
-        let mac = quarantine.mac.as_ref();
-        if mac.is_some_and(|mac| !observations.sessions.0.contains_key(mac)) {
-            quarantine.left_out = format!("life support may share its switch port ({gap})");
-        }
+        let mac = quarantine.mac.as_ref().map_or("", Mac::as_str);
+        let orders = hosts.iter().flat_map(|host| &host.orders);
+        let own =
+            orders.filter(|it| it.mac == mac && it.epoch == quarantine.epoch && !it.is_release);
+
+        let Some(order) = own.max_by_key(|order| &order.left_out) else {
+            let sentence = format!(
+                "nothing was exported: no RADIUS host has said yet whether life support shares the \
+                 port of {}; check the hosts with `ward vlan list`, and repeat this",
+                quarantine.device
+            );
+            return Err(Failure::new(Reason::UNAVAILABLE, sentence));
+        };
+        quarantine.left_out.clone_from(&order.left_out);
     }
+    Ok(())
 }
 
 fn print_omissions(assignments: &Assignments) {

@@ -40,6 +40,9 @@ struct ListView<'a> {
     devices: Vec<DeviceView<'a>>,
     #[serde(skip)]
     device_count: usize,
+    /// Only the reports of RADIUS hosts, if there are any, say whom those leave out.
+    #[serde(skip)]
+    has_reports: bool,
 }
 
 #[derive(Serialize)]
@@ -96,6 +99,7 @@ pub(super) async fn run(
         hosts: hosts.collect(),
         devices,
         device_count,
+        has_reports: reports.is_ok() || settings.hosts.is_empty(),
     };
     print(format, &view)
 }
@@ -212,7 +216,9 @@ impl Output for ListView<'_> {
             } else {
                 ""
             };
-            let assigned = if view.is_quarantined {
+            let assigned = if view.is_quarantined && !self.has_reports {
+                "not known".to_owned()
+            } else if view.is_quarantined {
                 format!("{} (quarantine)", self.quarantine_vlan)
             } else {
                 cell(assignment.vlan)
