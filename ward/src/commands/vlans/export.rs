@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use collector_api::v1::RadiusHost;
 use common::text::first_of;
 use kms_client::Client;
-use segments::vlan::{Assignments, Mac, Observations, Quarantine, VlanSite, host_status};
+use segments::vlan::{Assignments, Mac, Observations, Quarantine, VlanSite};
 
-use super::reports::read_reports;
+use super::reports::{read_reports, refuse_while_retained};
 use super::results::NAMES_SHOWN;
 use crate::error::{Failure, Reason};
 use crate::notices::print_plain;
@@ -77,14 +77,7 @@ pub(super) async fn run(client: &Client, out: &OutArguments) -> Result<(), Failu
 
 /// RADIUS hosts know of shared ports and of restores, which the cluster does not.
 fn agree_with_hosts(quarantines: &mut [Quarantine], hosts: &[RadiusHost]) -> Result<(), Failure> {
-    if let Some(host) = hosts.iter().find(|host| !host.retained.is_empty()) {
-        let status = host_status(&host.id, hosts, None);
-        let sentence = format!(
-            "nothing was exported: the RADIUS host {}: {status}",
-            host.id
-        );
-        return Err(Failure::new(Reason::CHECK_FAILED, sentence));
-    }
+    refuse_while_retained(hosts).map_err(|failure| failure.of("nothing was exported"))?;
 
     for quarantine in quarantines.iter_mut().filter(|it| it.left_out.is_empty()) {
         let mac = quarantine.mac.as_ref().map_or("", Mac::as_str);

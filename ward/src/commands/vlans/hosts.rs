@@ -7,8 +7,10 @@ use net::identity::SpiffeId;
 use segments::vlan::{load_settings, store_settings};
 use serde_json::json;
 
+use super::reports::{read_reports, refuse_while_retained};
 use super::results::{Explained, invalid};
 use crate::error::Failure;
+use crate::notices::print_plain;
 use crate::output::{Format, print};
 use crate::radius::{self, Folder};
 
@@ -34,12 +36,16 @@ pub(super) async fn register(
 ) -> Result<(), Failure> {
     let id = &host.id;
     let policy = policy_name(id)?;
+    let mut settings = load_settings(client).await?;
+    let is_new = !settings.value.hosts.contains(id);
+    if is_new && !settings.value.hosts.is_empty() {
+        Box::pin(check_other_hosts(client)).await?;
+    }
+
     client
         .put_policy(&policy, &policy_text(&policy, id))
         .await?;
-
-    let mut settings = load_settings(client).await?;
-    if !settings.value.hosts.contains(id) {
+    if is_new {
         settings.value.hosts.push(id.clone());
         store_settings(client, &mut settings).await?;
     }
@@ -50,6 +56,23 @@ pub(super) async fn register(
     )];
     let result = json!({"id": id, "policy": policy});
     print(format, &Explained { result, lines })
+}
+
+/// Without the collector it only warns, since the new host may replace one that has failed.
+async fn check_other_hosts(client: &Client) -> Result<(), Failure> {
+    match read_reports(client).await {
+        Ok(reports) => {
+            refuse_while_retained(&reports).map_err(|failure| failure.of("nothing was changed"))
+        }
+        Err(error) => {
+            print_plain(format!(
+                "warning: after a restore, other hosts may have VLANs that this one will lack; \
+                 that is not known: {}",
+                error.message()
+            ));
+            Ok(())
+        }
+    }
 }
 
 pub(super) async fn unregister(
