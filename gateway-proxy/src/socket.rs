@@ -15,6 +15,7 @@ use std::time::Duration;
 pub use inherited::{BoundListener, InheritedListeners, Ports};
 pub use local::{LocalConnection, LocalOptions, LocalStream};
 use net::segment_size;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::net::{RecvFlags, SendFlags, Shutdown};
 use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 use sys::tcp::Received;
@@ -159,6 +160,13 @@ pub async fn failed(tcp: &TcpStream) -> io::Error {
 /// How many bytes came in and were not read yet; none where the kernel does not know.
 pub fn unread(tcp: &TcpStream) -> u64 {
     rustix::io::ioctl_fionread(tcp).unwrap_or(0)
+}
+
+/// Whether the kernel has an error for the connection, of which the runtime may not know yet.
+pub fn has_failed(tcp: &TcpStream) -> bool {
+    let mut polled = [PollFd::new(tcp, PollFlags::empty())];
+    let is_ready = poll(&mut polled, Some(&Timespec::default())).is_ok();
+    is_ready && polled[0].revents().contains(PollFlags::ERR)
 }
 
 /// The error a connection was woken for.

@@ -339,6 +339,11 @@ pub(crate) async fn connect_for_peer(
         report(failure);
         ConnectError::Rejected(reason)
     };
+
+    // A gateway that stood still may read an OPEN before the runtime has seen the reset behind it.
+    if socket::has_failed(tunnel.tcp()) {
+        drop(tunnel.tcp().ready(Interest::ERROR).await);
+    }
     tokio::select! {
         biased;
         denied = guard.stopped() => Err(ConnectError::Abandoned(FlowEnd::Revoked(denied))),
