@@ -109,6 +109,8 @@ pub(crate) const ACCOUNT_RANGES_MAX: usize = 1_000;
 pub(crate) const IMPORT_AHEAD_MAX_MS: u64 = DAY_MS;
 /// An address is taken to have the same holder for this long.
 pub(crate) const ADDRESS_MATCH_MS: u64 = DAY_MS;
+/// A device is taken to have had an address for this long before a gateway first saw it there.
+pub(crate) const OBSERVED_ADDRESS_LEAD_MS: u64 = HOUR_MS;
 /// A MAC address that this many IPv4 addresses have is a router's.
 pub(crate) const ROUTER_ADDRESSES_MIN: usize = 3;
 

@@ -19,6 +19,7 @@ mod recovery;
 mod released;
 mod reporting;
 mod routes;
+mod scanners;
 mod segments;
 mod sequences;
 mod soak;

@@ -52,6 +52,7 @@ impl Account {
             reason,
             last_line: line,
             count: 1,
+            host: String::new(),
         });
     }
 
@@ -98,5 +99,5 @@ impl Account {
     }
 }
 
-const SKIPPED: &str = "skipped";
-const REFUSED: &str = "refused";
+pub(super) const SKIPPED: &str = "skipped";
+pub(super) const REFUSED: &str = "refused";

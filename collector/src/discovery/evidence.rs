@@ -1,5 +1,7 @@
 //! Copies the stored hosts for an evaluation of findings, each with the device that it is.
 
+use std::sync::Arc;
+
 use findings::host::{StoredHost, StoredHosts};
 use inventory::Declared;
 
@@ -14,6 +16,7 @@ pub(crate) fn stored_hosts(
     declared: &Declared,
 ) -> StoredHosts {
     let mut stored = StoredHosts::default();
+    stored.scans = Arc::clone(&observations.scans);
     if observations.hosts.is_empty() {
         return stored;
     }

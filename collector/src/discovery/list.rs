@@ -14,6 +14,7 @@ use ipnet::IpNet;
 use prost::Message;
 
 use super::matching::{self, Confidence, Matcher};
+use super::reports;
 use super::routed::Routed;
 use crate::cluster::view::ClusterView;
 use crate::limits::LISTED_ALERTS_BYTES_MAX;
@@ -28,6 +29,30 @@ pub(crate) fn list(
     now_ms: u64,
 ) -> Vec<v1::Host> {
     select(observations, view, vendors, now_ms, &|_| true)
+}
+
+/// As [`list`], with what a request selects.
+pub(crate) fn requested(
+    observations: &Observations,
+    view: &ClusterView,
+    vendors: &Vendors,
+    request: &v1::ListHostsRequest,
+) -> Result<Vec<v1::Host>, Error> {
+    let networks = parse_networks(&request.networks)?;
+    let is_selected =
+        |address| networks.is_empty() || networks.iter().any(|it| it.contains(&address));
+
+    let mut hosts = select(
+        observations,
+        view,
+        vendors,
+        sys::clock::wall_ms(),
+        &is_selected,
+    );
+    if request.with_scan_results {
+        reports::list::add_results(&mut hosts, &observations.scans);
+    }
+    Ok(hosts)
 }
 
 /// Who is in some networks, or a peer of one of their hosts.
@@ -86,7 +111,7 @@ fn select(
     }
     let devices = matching::candidates(observations, view);
     let list = List {
-        matcher: Matcher::new(&devices, observations.hosts.iter()),
+        matcher: Matcher::new(&devices, observations.hosts.iter(), &observations.scans),
         routed: Routed::of(observations),
         vendors,
         now_ms,
@@ -128,7 +153,7 @@ pub(crate) fn identify(
     addresses: impl Iterator<Item = IpAddr>,
 ) -> Vec<v1::Host> {
     let devices = matching::candidates(observations, view);
-    let matcher = Matcher::new(&devices, observations.hosts.iter());
+    let matcher = Matcher::new(&devices, observations.hosts.iter(), &observations.scans);
     let host = |address| {
         Some(identity(
             &matcher,
@@ -162,7 +187,8 @@ impl List<'_> {
         let alerts = host.alerts.iter().filter(|it| it.is_current(self.now_ms));
         let alerts: Vec<_> = alerts.map(|it| it.to_wire()).collect();
         let is_refused = peers.iter().any(|peer| peer.refused);
-        let is_scanned = host.sources.contains(&Source::Nmap) || !host.open_ports.is_empty();
+        let is_scan = |source: &Source| *source == Source::Nmap || source.is_scanner();
+        let is_scanned = host.sources.iter().any(is_scan) || !host.open_ports.is_empty();
         let is_reported = is_scanned || !alerts.is_empty();
         if peers.is_empty() && !host.peers.is_empty() && !is_reported {
             return None;

@@ -8,7 +8,9 @@ use std::net::IpAddr;
 
 use collector_api::fact;
 use findings::host::Host;
+use findings::scanned::{ScannedHost, Scans};
 
+use super::reports;
 use crate::cluster::view::ClusterView;
 use crate::limits::{ADDRESS_MATCH_MS, ROUTER_ADDRESSES_MIN};
 use crate::model::Observations;
@@ -72,12 +74,14 @@ pub(crate) struct Matcher<'a> {
     by_route: HashMap<IpAddr, Vec<&'a Candidate<'a>>>,
     /// The periods in which IPv4 addresses had this MAC address. One interface has many of IPv6.
     periods: HashMap<&'a str, Vec<(u64, u64)>>,
+    scanned: HashMap<IpAddr, Vec<&'a ScannedHost>>,
 }
 
 impl<'a> Matcher<'a> {
     pub(crate) fn new(
         devices: &'a [Candidate<'a>],
         hosts: impl Iterator<Item = (&'a IpAddr, &'a Host)>,
+        scans: &'a Scans,
     ) -> Self {
         let mut by_address = HashMap::new();
         let mut by_mac = HashMap::new();
@@ -108,6 +112,7 @@ impl<'a> Matcher<'a> {
             by_mac,
             by_route,
             periods,
+            scanned: reports::list::by_address(scans),
         }
     }
 
@@ -135,8 +140,27 @@ impl<'a> Matcher<'a> {
         }
     }
 
+    /// A scanner's report was matched as of its own time.
+    fn find_scanned(&self, address: IpAddr) -> Match<'a> {
+        let latest = self.scanned.get(&address).and_then(|all| all.first());
+        let Some(owner) = latest.and_then(|latest| latest.owner.as_ref()) else {
+            return unknown("no device had its IP or MAC address at the time of its scan");
+        };
+
+        let reason = "it had its IP or MAC address at the time of its scan";
+        Match {
+            device: Some((&owner.id, Confidence::Certain)),
+            evidence: format!("this is {}: {reason}", owner.id),
+            reason: reason.to_owned(),
+        }
+    }
+
     pub(crate) fn find(&self, address: IpAddr, host: &Host) -> Match<'a> {
         use Confidence::{Certain, Possible};
+        if host.is_only_of_scanners() {
+            return self.find_scanned(address);
+        }
+
         let mac = self.own_mac(host);
         let with_mac = mac
             .and_then(|mac| self.by_mac.get(mac))
@@ -272,7 +296,8 @@ mod tests {
                 Some(("mon-1", Certain)),
             ),
         ] {
-            let matcher = Matcher::new(&devices, hosts.iter().map(|(ip, host)| (ip, host)));
+            let scans = Scans::default();
+            let matcher = Matcher::new(&devices, hosts.iter().map(|(ip, host)| (ip, host)), &scans);
             let found = matcher.find(hosts[0].0, &hosts[0].1);
             assert_eq!(found.device, expected, "{hosts:?}: {}", found.evidence);
         }

@@ -14,6 +14,7 @@ mod unique_facts;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 
 pub(crate) use active_hours::ActiveHours;
 use collector_api::event::EventKind;
@@ -25,6 +26,7 @@ pub(crate) use feed::{
     Validators,
 };
 use findings::host::Host;
+use findings::scanned::Scans;
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
 pub(crate) use unique_facts::UniqueFacts;
 
@@ -36,6 +38,7 @@ pub(crate) struct Observations {
     /// An index of `devices`, whose facts change only in [`Self::apply`].
     pub(crate) unique_facts: UniqueFacts,
     pub(crate) hosts: BTreeMap<IpAddr, Host>,
+    pub(crate) scans: Arc<Scans>,
     pub(crate) reporters: BTreeMap<String, Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
     pub(crate) meta: Meta,
@@ -66,6 +69,8 @@ pub(crate) struct Changes {
     pub(crate) removed_hosts: Vec<IpAddr>,
     /// Those that `hosts` displace last.
     pub(crate) protected_hosts: HashSet<IpAddr>,
+    /// What is stored of scanners, and what replaces it.
+    pub(crate) scans: Option<[Arc<Scans>; 2]>,
     pub(crate) reporters: Vec<Reporter>,
     pub(crate) assignments: HashMap<String, Assignment>,
     pub(crate) events: Vec<Event>,
@@ -93,6 +98,9 @@ impl Observations {
         for address in &changes.removed_hosts {
             self.hosts.remove(address);
         }
+        if let Some([_, scans]) = changes.scans {
+            self.scans = scans;
+        }
         for reporter in changes.reporters {
             self.reporters.insert(reporter.gateway.clone(), reporter);
         }
@@ -110,6 +118,7 @@ impl Changes {
             hosts: HashMap::new(),
             removed_hosts: Vec::new(),
             protected_hosts: HashSet::new(),
+            scans: None,
             reporters: Vec::new(),
             assignments: HashMap::new(),
             events: Vec::new(),
@@ -126,6 +135,7 @@ impl Changes {
             && self.removed_devices.is_empty()
             && self.hosts.is_empty()
             && self.removed_hosts.is_empty()
+            && self.scans.is_none()
             && self.assignments.is_empty()
             && self.events.is_empty()
             && self.records.is_empty())
@@ -157,6 +167,12 @@ impl Changes {
                 .unwrap_or_default()
         };
         self.hosts.entry(address).or_insert_with(stored).merge(seen);
+    }
+
+    pub(crate) fn replace_scans(&mut self, observations: &Observations, scans: Scans) {
+        if *observations.scans != scans {
+            self.scans = Some([Arc::clone(&observations.scans), Arc::new(scans)]);
+        }
     }
 
     /// Whether a further host would displace none.

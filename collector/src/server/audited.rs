@@ -1,6 +1,7 @@
 //! What the audit log gets of the requests that can open or resolve findings.
 
 use collector_api::v1;
+use prost::Message;
 use ring::digest::{SHA256, digest};
 use sys::terminal::visible_value;
 
@@ -64,6 +65,16 @@ impl Audited for v1::ImportSightingsRequest {
         let bytes = self.content.len();
         let sha256 = sha256(&self.content);
         vec![format!("import bytes={bytes} sha256={sha256}")]
+    }
+}
+
+impl Audited for v1::ImportScanReportRequest {
+    fn describe(&self) -> Vec<String> {
+        let (scanner, hosts) = (cut(&self.scanner), self.hosts.len());
+        let sha256 = sha256(&self.encode_to_vec());
+        vec![format!(
+            "import scanner={scanner} hosts={hosts} sha256={sha256}"
+        )]
     }
 }
 

@@ -49,6 +49,10 @@ const ACTIONS: &[(&str, CollectorAction)] = &[
         "DiscoveryService/ImportSightings",
         CollectorAction::ImportObservations,
     ),
+    (
+        "DiscoveryService/ImportScanReport",
+        CollectorAction::ImportObservations,
+    ),
 ];
 
 /// Puts a [`Guard`] in front of the services.

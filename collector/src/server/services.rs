@@ -145,12 +145,33 @@ impl DiscoveryService for Api {
         result.map(Response::new).map_err(|error| to_status(&error))
     }
 
-    async fn list_hosts(&self, _: Request<v1::ListHostsRequest>) -> Answer<v1::ListHostsResponse> {
-        self.answer(|collector| {
+    async fn import_scan_report(
+        &self,
+        request: Request<v1::ImportScanReportRequest>,
+    ) -> Answer<v1::ImportSightingsResponse> {
+        let peer = peer(&request)?;
+        // A report describes checks for all devices, and a gateway may describe only its own.
+        if peer.id.role() == Role::Gateway {
+            let message = "a gateway may not import a scanner's report: import it as an operator \
+                or an application";
+            return Err(to_status(&Error::new(Reason::Denied, message)));
+        }
+
+        let request = self.audit(&peer, request.into_inner()).await?;
+        let result = Box::pin(self.0.import_report(request)).await;
+        result.map(Response::new).map_err(|error| to_status(&error))
+    }
+
+    async fn list_hosts(
+        &self,
+        request: Request<v1::ListHostsRequest>,
+    ) -> Answer<v1::ListHostsResponse> {
+        self.answer(move |collector| {
             let view = collector.directory.view().unwrap_or_default();
             let observations = collector.observations();
-            let now_ms = sys::clock::wall_ms();
-            let hosts = discovery::list::list(&observations, &view, &collector.vendors, now_ms);
+            let vendors = &collector.vendors;
+            let hosts =
+                discovery::list::requested(&observations, &view, vendors, request.get_ref())?;
             let clients = collector.device_clients(&observations, &view);
             Ok(v1::ListHostsResponse { hosts, clients })
         })

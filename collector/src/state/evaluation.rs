@@ -109,6 +109,12 @@ impl Evaluator {
         locked(&self.declarations).clone()
     }
 
+    /// The same, unless the last reading has failed.
+    pub(super) fn readable_declarations(&self) -> Option<Arc<Declarations>> {
+        self.declarations()
+            .filter(|_| locked(&self.read_problem).is_none())
+    }
+
     /// What findings were last evaluated from, unless they are out of date.
     pub(super) fn current_declarations(&self) -> Option<Arc<Declarations>> {
         self.declarations().filter(|_| self.problems().is_empty())
@@ -326,6 +332,7 @@ impl Collector {
         view.routes = Arc::clone(&declarations.routes);
         let now_ms = sys::clock::wall_ms();
         self.check_clock(now_ms)?;
+        self.store_scan_owners(&declarations.declared, now_ms);
         let status = self.status();
         let observations = self.observations();
         let observed = Observed {

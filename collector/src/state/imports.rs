@@ -67,8 +67,7 @@ impl Collector {
             response.imported = counted.await?;
         }
         if response.imported.is_none() {
-            let warning = "it is stored, but findings are out of date: see `ward collector status`";
-            response.warnings.push(warning.to_owned());
+            response.warnings.push(OUT_OF_DATE.to_owned());
         }
         Ok(response)
     }
@@ -200,3 +199,6 @@ fn has_new_contact(observations: &Observations, changes: &Changes, now_ms: u64) 
         contacts.any(|contact| contact.is_current(now_ms) && !is_known(contact))
     })
 }
+
+pub(super) const OUT_OF_DATE: &str =
+    "it is stored, but findings are out of date: see `ward collector status`";

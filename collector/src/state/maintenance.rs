@@ -13,6 +13,7 @@ use tokio::time::sleep;
 use super::Collector;
 use crate::cluster::view::Absences;
 use crate::cluster::view::ClusterView;
+use crate::discovery::reports::owners;
 use crate::limits::{
     ABSENCES_TTL, ALARM_RETENTION_MS, CHECK_INTERVAL, CONFIRMATION_INTERVAL, EXPIRY_INTERVAL,
     FLUSH_DEVICES_MAX, FLUSH_INTERVAL, HOST_RETENTION_MS, RETENTION_MS,
@@ -126,6 +127,8 @@ impl Collector {
             .iter()
             .filter(|(_, host)| reported.has_passed(host.stored_ms, HOST_RETENTION_MS));
         changes.removed_hosts = expired.map(|(address, _)| *address).collect();
+        let is_old = |ms| reported.has_passed(ms, HOST_RETENTION_MS);
+        changes.replace_scans(&observations, owners::expire(&observations.scans, is_old));
         drop(observations);
         writer.store.expire(&reported)?;
         let is_postponed = writer.store.is_expiry_postponed(&clock)?;

@@ -8,6 +8,7 @@ mod imports;
 mod indicators;
 mod maintenance;
 mod reports;
+mod scan_reports;
 mod siem;
 mod status;
 mod worker;

@@ -4,19 +4,15 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use findings::host::Host;
-use rusqlite::types::Type;
-use rusqlite::{Error, Transaction, params};
+use rusqlite::{Transaction, params};
 
-use super::sql::{from_json, json};
+use super::sql::{address, from_json, json};
 use crate::model::Changes;
 
 pub(super) fn load(transaction: &Transaction<'_>) -> rusqlite::Result<BTreeMap<IpAddr, Host>> {
     let mut select = transaction.prepare("SELECT address, host FROM hosts")?;
     let rows = select.query_map([], |row| {
-        let address = row.get::<_, String>("address")?.parse::<IpAddr>();
-        let address =
-            address.map_err(|it| Error::FromSqlConversionFailure(0, Type::Text, it.into()));
-        Ok((address?, from_json(row, "host")?))
+        Ok((address(row, "address")?, from_json(row, "host")?))
     })?;
     rows.collect()
 }

@@ -16,6 +16,7 @@ mod findings;
 mod hosts;
 mod reporters;
 mod retention;
+mod scans;
 mod schema;
 mod sql;
 #[cfg(test)]
@@ -102,6 +103,7 @@ impl Store {
                 unique_facts: UniqueFacts::of(&devices),
                 devices,
                 hosts: hosts::load(transaction)?,
+                scans: scans::load(transaction)?.into(),
                 reporters: reporters::load(transaction)?,
                 assignments: reporters::load_assignments(transaction)?,
                 meta: load_meta(transaction, now_ms)?,
@@ -120,6 +122,9 @@ impl Store {
                 events::insert(transaction, event)?;
             }
             hosts::save(transaction, changes)?;
+            if let Some(change) = &changes.scans {
+                scans::save(transaction, change)?;
+            }
             reporters::save(transaction, changes)?;
             if let Some(change) = &changes.feed {
                 feeds::save(transaction, change)?;

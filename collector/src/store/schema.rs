@@ -28,7 +28,28 @@ pub(super) const MIGRATIONS: &[&str] = &[
     HYGIENE,
     ANSWERS,
     ALARMS,
+    SCANS,
 ];
+
+const SCANS: &str = "
+CREATE TABLE scanned_hosts (
+    device_id TEXT NOT NULL, -- empty for an unknown host
+    scanner TEXT NOT NULL,
+    address TEXT NOT NULL,
+    host TEXT NOT NULL, -- JSON
+    PRIMARY KEY (device_id, scanner, address)
+);
+CREATE TABLE scan_checks (
+    name TEXT PRIMARY KEY, -- such as nessus:97833
+    description TEXT NOT NULL -- JSON
+);
+CREATE TABLE declared_addresses (
+    address TEXT NOT NULL,
+    device_id TEXT NOT NULL,
+    since_ms INTEGER NOT NULL,
+    until_ms INTEGER -- NULL while a route names it
+);
+";
 
 /// A day's `peak_…` is its highest hour, since a full store deletes hours first. Traffic whose
 /// hours were deleted before this migration may have been that of one hour; so NULL, which only

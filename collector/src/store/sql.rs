@@ -1,5 +1,7 @@
 //! Conversions between values and columns, conditions of queries, and SQLite's errors.
 
+use std::net::IpAddr;
+
 use common::error::Error;
 use common::reason::Reason;
 use prost::Message;
@@ -57,6 +59,11 @@ pub(super) fn int(value: u64) -> i64 {
 /// Reads a column that [`int`] wrote.
 pub(super) fn uint(row: &Row<'_>, column: impl RowIndex) -> rusqlite::Result<u64> {
     Ok(u64::try_from(row.get::<_, i64>(column)?).unwrap_or(0))
+}
+
+pub(super) fn address(row: &Row<'_>, column: &str) -> rusqlite::Result<IpAddr> {
+    let address = row.get::<_, String>(column)?.parse::<IpAddr>();
+    address.map_err(|error| rusqlite::Error::FromSqlConversionFailure(0, Type::Text, error.into()))
 }
 
 pub(super) fn json(value: &impl Serialize) -> rusqlite::Result<String> {

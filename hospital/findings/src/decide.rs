@@ -180,7 +180,10 @@ pub(crate) fn check(finding: &Finding, choice: &Choice, now_ms: u64) -> Result<(
         "this finding is no question; only a question can be answered with `another-product`"
     } else if is_another_product && finding.occurrences.iter().any(lacks_digest) {
         "this question is from an older collector; upgrade it, or answer with `not-affected`"
-    } else if choice.outcome == Outcome::NotAffected && finding.advisory.is_none() {
+    } else if choice.outcome == Outcome::NotAffected
+        && finding.advisory.is_none()
+        && finding.scanner().is_none()
+    {
         "this finding is not about an advisory; remove its cause, or accept it until a date"
     } else {
         return Ok(());
@@ -337,7 +340,7 @@ fn joined(members: &[Target]) -> Vec<Target> {
 
 fn document(finding: &Finding, choice: &Choice) -> Decision {
     let until = timestamp(choice.until_ms).filter(|_| choice.outcome == Outcome::Accepted);
-    let known = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
+    let known = finding.vulnerabilities().iter();
     let known: BTreeSet<_> = known.map(|it| it.id.clone()).collect();
     Decision {
         outcome: choice.outcome,

@@ -17,6 +17,9 @@ pub(crate) const RESOLVED_RETENTION_MS: u64 = 366 * DAY_MS;
 /// Findings on devices, with those that were resolved within a year.
 pub const OCCURRENCES_MAX: usize = 200_000;
 
+/// Of these, so many stay free of scanners' results, so that a large report hides no alarm.
+pub(crate) const OCCURRENCES_RESERVED: usize = 50_000;
+
 /// The registered ports of DICOM and HL7.
 pub(crate) const MEDICAL_PORTS: [u16; 5] = [104, 2575, 2761, 2762, 11112];
 

@@ -137,6 +137,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("disk-space", "a disk of Ward is filling up, so records may soon be lost"),
     ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
     ("end-of-support", "its software no longer gets security updates"),
+    ("forbidden-scan", "it was scanned for weaknesses, although that can disturb it"),
     ("indicator", "its traffic or software matches what others have seen in attacks"),
     ("mds2", "its maker declares that it lacks a basic protection"),
     ("not-enrolled", "equipment that nobody has registered is on the devices' network"),

@@ -3,9 +3,12 @@
 use std::fmt;
 
 use collector_api::finding::UNRATED;
+use collector_api::scan::severity;
+use serde::{Deserialize, Serialize};
 
 /// The qualitative ratings of CVSS, the lowest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Severity {
     Low,
     Medium,
@@ -41,6 +44,17 @@ impl Severity {
     pub fn named(name: &str) -> Self {
         let mut all = [Self::Low, Self::Unrated, Self::High, Self::Critical].into_iter();
         all.find(|it| it.as_str() == name).unwrap_or(Self::Medium)
+    }
+
+    /// Reads the number in a scanner's report.
+    pub fn of_level(level: u32) -> Option<Self> {
+        match level {
+            severity::LOW => Some(Self::Low),
+            severity::MEDIUM => Some(Self::Medium),
+            severity::HIGH => Some(Self::High),
+            severity::CRITICAL => Some(Self::Critical),
+            _ => None,
+        }
     }
 
     pub(crate) fn of_cvss(score: Option<f64>) -> Self {

@@ -26,7 +26,7 @@ pub fn match_declared_macs(hosts: &mut [Host], declared: &Declared, observed: &O
         return;
     }
 
-    let owners = owners(declared);
+    let owners = declared.mac_owners();
     for host in hosts {
         let ids = owners.get(&host.mac).filter(|ids| ids.len() == 1);
         let Some(&id) = ids.and_then(BTreeSet::first) else {
@@ -77,6 +77,27 @@ impl Declared {
         first_mac(device).into_iter().chain(self.other_macs(device))
     }
 
+    /// The ids of the devices in service, by MAC address.
+    #[must_use]
+    pub fn mac_owners(&self) -> HashMap<String, BTreeSet<&str>> {
+        let mut by_first = HashMap::<_, BTreeSet<_>>::new();
+        let mut owners = HashMap::<_, BTreeSet<_>>::new();
+
+        let devices = self.devices.iter();
+        for device in devices.filter(|device| device.state == DeviceState::Active) {
+            if let Some(mac) = first_mac(device) {
+                by_first.entry(mac).or_default().insert(&*device.id);
+            }
+            for mac in self.other_macs(device) {
+                owners.entry(mac).or_default().insert(&*device.id);
+            }
+        }
+
+        // Lists keep the adapters that a computer once had. That must not make a device unknown.
+        owners.extend(by_first);
+        owners
+    }
+
     fn other_macs(&self, device: &Device) -> impl Iterator<Item = String> {
         let document = self.documents.get(&device.id).map(|stored| &stored.value);
         let document = document.filter(|document| document.enrolled_ms == device.enrolled_ms);
@@ -84,26 +105,6 @@ impl Declared {
 
         macs_in(text.map_or("", String::as_str))
     }
-}
-
-/// The ids of the devices in service, by MAC address.
-fn owners(declared: &Declared) -> HashMap<String, BTreeSet<&str>> {
-    let mut by_first = HashMap::<_, BTreeSet<_>>::new();
-    let mut owners = HashMap::<_, BTreeSet<_>>::new();
-
-    let devices = declared.devices.iter();
-    for device in devices.filter(|device| device.state == DeviceState::Active) {
-        if let Some(mac) = first_mac(device) {
-            by_first.entry(mac).or_default().insert(&*device.id);
-        }
-        for mac in declared.other_macs(device) {
-            owners.entry(mac).or_default().insert(&*device.id);
-        }
-    }
-
-    // Lists keep the adapters that a computer once had. That must not make a device unknown.
-    owners.extend(by_first);
-    owners
 }
 
 fn first_mac(device: &Device) -> Option<String> {

@@ -64,6 +64,7 @@ mod refusals;
 mod route_verdict;
 mod row;
 pub mod rule_audit;
+mod scanning;
 mod search;
 mod snapshot;
 pub mod software_version;

@@ -140,7 +140,7 @@ impl Observed {
         devices: impl Future<Output = Result<Vec<v1::ObservedDevice>, Error>>,
     ) -> Self {
         let status = collector.get_collector_status(v1::GetCollectorStatusRequest {});
-        let hosts = collector.list_hosts(v1::ListHostsRequest {});
+        let hosts = collector.list_hosts(v1::ListHostsRequest::default());
         let all = futures::future::try_join3(
             within(collector, COLLECTOR_STATUS_WAIT, status),
             within(collector, COLLECTOR_WAIT, devices),

@@ -8,10 +8,11 @@ use protox::prost_reflect::prost::Message;
 
 use crate::{json, typescript};
 
-const FILES: [&str; 7] = [
+const FILES: [&str; 8] = [
     "ward/collector/v1/events.proto",
     "ward/collector/v1/siem.proto",
     "ward/collector/v1/radius.proto",
+    "ward/collector/v1/scans.proto",
     "ward/collector/v1/queries.proto",
     "ward/collector/v1/discovery.proto",
     "ward/collector/v1/findings.proto",

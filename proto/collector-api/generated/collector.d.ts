@@ -126,6 +126,7 @@ declare namespace collector {
     peer_address: string;
     client_address: string;
     unconfirmed_end_of_support: string;
+    scanner_checks: string[];
   }
   interface ExploitedFamily {
     name: string;
@@ -193,6 +194,7 @@ declare namespace collector {
     opened_ms: number;
     assignment: Assignment | null;
     exploited_family: ExploitedFamily | null;
+    scanned_vulnerabilities: FindingVulnerability[];
   }
   interface FindingAdvisory {
     id: string;
@@ -296,6 +298,8 @@ declare namespace collector {
     logged_until_ms: number;
     match_reason: string;
     scanned_ms: number;
+    scan_result_count: number;
+    scan_results: ScanResult[];
   }
   interface HostAlert {
     kind: string;
@@ -334,6 +338,7 @@ declare namespace collector {
     reason: string;
     last_line: number;
     count: number;
+    host: string;
   }
   interface ImportSightingsResponse {
     format: string;
@@ -344,6 +349,7 @@ declare namespace collector {
     imported: ImportedFindings | null;
     account: ImportAccount | null;
     row_warnings: number[];
+    scan: ScanSummary | null;
   }
   interface ImportedFindings {
     findings: number;
@@ -546,6 +552,21 @@ declare namespace collector {
     others: number;
     last_ms: number;
   }
+  interface ScanResult {
+    check: string;
+    title: string;
+    severity: string;
+    cves: string[];
+    port: string;
+    last_seen_ms: number;
+  }
+  interface ScanSummary {
+    results: number;
+    informational: number;
+    ended: number;
+    unconfirmed: UnconfirmedResults[];
+    hosts: TakenHost[];
+  }
   interface ScannedPort {
     transport: string;
     number: number;
@@ -591,6 +612,13 @@ declare namespace collector {
     has_ended: boolean;
     is_wireless: boolean;
   }
+  interface TakenHost {
+    address: string;
+    device_id: string;
+    reason: string;
+    results: number;
+    is_excluded: boolean;
+  }
   interface TrafficPoint {
     start_ms: number;
     flows: number;
@@ -600,5 +628,9 @@ declare namespace collector {
   interface TrafficSeries {
     conversation: ConversationId | null;
     points: TrafficPoint[];
+  }
+  interface UnconfirmedResults {
+    reason: string;
+    count: number;
   }
 }

@@ -1024,6 +1024,227 @@ pub struct ListSwitchSessionsResponse {
     #[prost(string, repeated, tag = "2")]
     pub hosts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
+/// One report, reduced to what Ward stores. Times are milliseconds since 1970-01-01 UTC.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ImportScanReportRequest {
+    /// `nessus`, `greenbone` or `qualys`.
+    #[prost(string, tag = "1")]
+    pub scanner: ::prost::alloc::string::String,
+    /// The checks that `hosts` name.
+    #[prost(message, repeated, tag = "2")]
+    pub checks: ::prost::alloc::vec::Vec<ScanCheck>,
+    /// The hosts that have answered, each address once.
+    #[prost(message, repeated, tag = "3")]
+    pub hosts: ::prost::alloc::vec::Vec<ReportedHost>,
+    /// What the scan has looked for. Absent if that is not known: a missing result then shows nothing.
+    #[prost(message, optional, tag = "4")]
+    pub coverage: ::core::option::Option<ScanCoverage>,
+    /// Only hosts in these networks are stored; all if empty.
+    #[prost(string, repeated, tag = "5")]
+    pub networks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A plugin of Nessus, a vulnerability test of Greenbone, or a QID of Qualys.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ScanCheck {
+    /// The scanner's number for it.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// Its name.
+    #[prost(string, tag = "2")]
+    pub title: ::prost::alloc::string::String,
+    /// Such as `CVE-2017-0143`.
+    #[prost(string, repeated, tag = "3")]
+    pub cves: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The scanner's advice, or empty.
+    #[prost(string, tag = "4")]
+    pub solution: ::prost::alloc::string::String,
+}
+/// Which results a report would have had. The checks in the report are known to have run.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ScanCoverage {
+    /// Whether other checks count too, as far as the following fields permit.
+    #[prost(bool, tag = "1")]
+    pub has_other_checks: bool,
+    /// The plugins that were selected, if the report lists them.
+    #[prost(uint32, repeated, tag = "2")]
+    pub plugins: ::prost::alloc::vec::Vec<u32>,
+    /// If `plugins` is empty: the same in scans that run the same checks.
+    #[prost(uint32, tag = "3")]
+    pub checks_digest: u32,
+    /// The same in scans that test the same ports.
+    #[prost(uint32, tag = "4")]
+    pub ports_digest: u32,
+    /// Ports of TCP that are known to be tested.
+    #[prost(message, repeated, tag = "5")]
+    pub tcp_ports: ::prost::alloc::vec::Vec<PortRange>,
+    /// The severities that the report's filter leaves out.
+    #[prost(uint32, repeated, tag = "6")]
+    pub hidden_severities: ::prost::alloc::vec::Vec<u32>,
+    /// It leaves out results with a lower `quality` too.
+    #[prost(uint32, tag = "7")]
+    pub quality_min: u32,
+    /// A bit for each option that lets checks find more, such as Nessus's thorough tests.
+    #[prost(uint32, tag = "8")]
+    pub options: u32,
+}
+/// Ports, with both ends.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PortRange {
+    /// The lowest.
+    #[prost(uint32, tag = "1")]
+    pub first: u32,
+    /// The highest.
+    #[prost(uint32, tag = "2")]
+    pub last: u32,
+}
+/// One address in a report.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReportedHost {
+    /// The line in which the report first names it, counted from 1.
+    #[prost(uint64, tag = "1")]
+    pub line: u64,
+    /// Its IP address.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// The MAC addresses that the scanner has found.
+    #[prost(string, repeated, tag = "3")]
+    pub macs: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Its name, or empty.
+    #[prost(string, tag = "4")]
+    pub hostname: ::prost::alloc::string::String,
+    /// When its scan ended; 0 if the report does not say.
+    #[prost(uint64, tag = "5")]
+    pub time_ms: u64,
+    /// Whether a port has answered, or the scanner has logged in. Ping may pass a firewall.
+    #[prost(bool, tag = "6")]
+    pub is_reached: bool,
+    /// Whether its scan has run to the end, and all its results were read.
+    #[prost(bool, tag = "7")]
+    pub is_complete: bool,
+    /// Whether the scanner has logged in.
+    #[prost(bool, tag = "8")]
+    pub is_authenticated: bool,
+    /// Whether a program on the host has reported this, and no packets were sent to it.
+    #[prost(bool, tag = "9")]
+    pub is_by_agent: bool,
+    /// The ports of TCP that have answered.
+    #[prost(uint32, repeated, tag = "10")]
+    pub tcp_ports: ::prost::alloc::vec::Vec<u32>,
+    /// The same of UDP.
+    #[prost(uint32, repeated, tag = "11")]
+    pub udp_ports: ::prost::alloc::vec::Vec<u32>,
+    /// Without the informational ones.
+    #[prost(message, repeated, tag = "12")]
+    pub results: ::prost::alloc::vec::Vec<ReportedResult>,
+    /// How many informational results it has, with those that are fixed or marked as false.
+    #[prost(uint64, tag = "13")]
+    pub informational: u64,
+    /// The ids of checks that have timed out or failed on it.
+    #[prost(string, repeated, tag = "14")]
+    pub failed_checks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// What one check has found on one port.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportedResult {
+    /// The position in `checks`, from 0.
+    #[prost(uint32, tag = "1")]
+    pub check: u32,
+    /// 1 for low, 2 for medium, 3 for high, 4 for critical.
+    #[prost(uint32, tag = "2")]
+    pub severity: u32,
+    /// 0 for the whole host.
+    #[prost(uint32, tag = "3")]
+    pub port: u32,
+    /// Whether the port is one of UDP.
+    #[prost(bool, tag = "4")]
+    pub is_udp: bool,
+    /// Whether the check may find this only after a login.
+    #[prost(bool, tag = "5")]
+    pub needs_login: bool,
+    /// Greenbone's quality of detection, in percent; otherwise 0.
+    #[prost(uint32, tag = "6")]
+    pub quality: u32,
+    /// When it was last found, or fixed; 0 for the time of its host.
+    #[prost(uint64, tag = "7")]
+    pub time_ms: u64,
+    /// Whether the scanner says that it has ended.
+    #[prost(bool, tag = "8")]
+    pub is_fixed: bool,
+}
+/// What became of the results of a report.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ScanSummary {
+    /// Those of the hosts that were taken, without informational ones.
+    #[prost(uint64, tag = "1")]
+    pub results: u64,
+    /// The informational ones, with those that are fixed or marked as false.
+    #[prost(uint64, tag = "2")]
+    pub informational: u64,
+    /// Stored results that the report shows to have ended.
+    #[prost(uint64, tag = "3")]
+    pub ended: u64,
+    /// Stored results that its hosts lack, although the report does not show that they have ended.
+    #[prost(message, repeated, tag = "4")]
+    pub unconfirmed: ::prost::alloc::vec::Vec<UnconfirmedResults>,
+    /// The hosts that were taken.
+    #[prost(message, repeated, tag = "5")]
+    pub hosts: ::prost::alloc::vec::Vec<TakenHost>,
+}
+/// Results that stay for one reason.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UnconfirmedResults {
+    /// A clause for people.
+    #[prost(string, tag = "1")]
+    pub reason: ::prost::alloc::string::String,
+    /// How many they are.
+    #[prost(uint64, tag = "2")]
+    pub count: u64,
+}
+/// A host of a report, with the device that it is.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TakenHost {
+    /// Its IP address.
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    /// Empty for an unknown host.
+    #[prost(string, tag = "2")]
+    pub device_id: ::prost::alloc::string::String,
+    /// Why it is that device, or none; a clause for people.
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
+    /// Its results, without informational ones.
+    #[prost(uint64, tag = "4")]
+    pub results: u64,
+    /// Whether its device must not be scanned, and was.
+    #[prost(bool, tag = "5")]
+    pub is_excluded: bool,
+}
+/// What a scanner currently reports of a host.
+#[derive(serde::Serialize)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ScanResult {
+    /// The scanner and its check, such as `nessus:97833`.
+    #[prost(string, tag = "1")]
+    pub check: ::prost::alloc::string::String,
+    /// The name of the check.
+    #[prost(string, tag = "2")]
+    pub title: ::prost::alloc::string::String,
+    /// `critical`, `high`, `medium` or `low`.
+    #[prost(string, tag = "3")]
+    pub severity: ::prost::alloc::string::String,
+    /// Such as `CVE-2017-0143`.
+    #[prost(string, repeated, tag = "4")]
+    pub cves: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Such as `tcp/445`; empty for the whole host.
+    #[prost(string, tag = "5")]
+    pub port: ::prost::alloc::string::String,
+    /// When it was last found; 0 if the report does not say.
+    #[prost(uint64, tag = "6")]
+    pub last_seen_ms: u64,
+}
 /// A file.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ImportSightingsRequest {
@@ -1048,7 +1269,7 @@ pub struct ImportSightingsRequest {
 #[derive(serde::Serialize)]
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ImportSightingsResponse {
-    /// `nftables`, `nmap`, `zeek` or `suricata`; of joined files, the first.
+    /// `nftables`, `nmap`, `zeek`, `suricata`, or the scanner of a report; of joined files, the first.
     #[prost(string, tag = "1")]
     pub format: ::prost::alloc::string::String,
     /// The hosts that the file names in the networks.
@@ -1073,6 +1294,9 @@ pub struct ImportSightingsResponse {
     /// The positions, from 0, of those `warnings` that are about refused rows.
     #[prost(uint64, repeated, tag = "8")]
     pub row_warnings: ::prost::alloc::vec::Vec<u64>,
+    /// Only with the report of a vulnerability scanner.
+    #[prost(message, optional, tag = "9")]
+    pub scan: ::core::option::Option<ScanSummary>,
 }
 /// The rows of a file: elements of sets, scanned hosts, entries of logs, and any other text. Headers
 /// and empty lines are no rows.
@@ -1129,6 +1353,9 @@ pub struct ImportRows {
     /// How many they are.
     #[prost(uint64, tag = "5")]
     pub count: u64,
+    /// In a scanner's report each host is listed singly: its address or name, if that was read.
+    #[prost(string, tag = "6")]
+    pub host: ::prost::alloc::string::String,
 }
 /// The findings of a file.
 #[derive(serde::Serialize)]
@@ -1147,9 +1374,16 @@ pub struct ImportedFindings {
     #[prost(uint64, tag = "4")]
     pub unmatched_entries: u64,
 }
-/// Requests all hosts.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ListHostsRequest {}
+/// Requests hosts.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListHostsRequest {
+    /// Only those in these networks; all if empty.
+    #[prost(string, repeated, tag = "1")]
+    pub networks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Whether to fill `Host.scan_results`.
+    #[prost(bool, tag = "2")]
+    pub with_scan_results: bool,
+}
 /// All hosts, by address.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ListHostsResponse {
@@ -1201,7 +1435,7 @@ pub struct Host {
     /// Its name, as nmap found it, or empty.
     #[prost(string, tag = "4")]
     pub hostname: ::prost::alloc::string::String,
-    /// Who saw it: `route`, `routed`, `mirror`, `nmap`, `zeek`, `suricata`.
+    /// Who saw it: `route`, `routed`, `mirror`, `nmap`, `zeek`, `suricata`, or a scanner.
     #[prost(string, repeated, tag = "5")]
     pub sources: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// When it was first seen.
@@ -1243,6 +1477,12 @@ pub struct Host {
     /// Its latest scan, or 0.
     #[prost(uint64, tag = "18")]
     pub scanned_ms: u64,
+    /// With `with_scan_results`: how many results vulnerability scanners currently have for it.
+    #[prost(uint64, tag = "19")]
+    pub scan_result_count: u64,
+    /// These, unless the answer would be too long: then ask for fewer networks.
+    #[prost(message, repeated, tag = "20")]
+    pub scan_results: ::prost::alloc::vec::Vec<ScanResult>,
 }
 /// An open port.
 #[derive(serde::Serialize)]
@@ -1581,6 +1821,37 @@ pub mod discovery_service_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Stores the results of a vulnerability scanner. Needs `ImportObservations`, and is refused to
+        /// gateways.
+        pub async fn import_scan_report(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ImportScanReportRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ImportSightingsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.collector.v1.DiscoveryService/ImportScanReport",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.collector.v1.DiscoveryService",
+                        "ImportScanReport",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
         /// Lists discovered hosts, with the devices that they may be. Needs `ReadObservations`.
         pub async fn list_hosts(
             &mut self,
@@ -1782,6 +2053,15 @@ pub mod discovery_service_server {
             tonic::Response<super::ImportSightingsResponse>,
             tonic::Status,
         >;
+        /// Stores the results of a vulnerability scanner. Needs `ImportObservations`, and is refused to
+        /// gateways.
+        async fn import_scan_report(
+            &self,
+            request: tonic::Request<super::ImportScanReportRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ImportSightingsResponse>,
+            tonic::Status,
+        >;
         /// Lists discovered hosts, with the devices that they may be. Needs `ReadObservations`.
         async fn list_hosts(
             &self,
@@ -1941,6 +2221,52 @@ pub mod discovery_service_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ImportSightingsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.collector.v1.DiscoveryService/ImportScanReport" => {
+                    #[allow(non_camel_case_types)]
+                    struct ImportScanReportSvc<T: DiscoveryService>(pub Arc<T>);
+                    impl<
+                        T: DiscoveryService,
+                    > tonic::server::UnaryService<super::ImportScanReportRequest>
+                    for ImportScanReportSvc<T> {
+                        type Response = super::ImportSightingsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ImportScanReportRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as DiscoveryService>::import_scan_report(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ImportScanReportSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
@@ -3664,6 +3990,10 @@ pub struct Finding {
     /// Only with `end-of-support` of an operating system whose family CISA's KEV catalog lists.
     #[prost(message, optional, tag = "19")]
     pub exploited_family: ::core::option::Option<ExploitedFamily>,
+    /// Only with `scan-vulnerability` of a scanner's report: the CVEs of the check that concern a
+    /// device of the finding, the worst first. They have no CVSS score of their own.
+    #[prost(message, repeated, tag = "20")]
+    pub scanned_vulnerabilities: ::prost::alloc::vec::Vec<FindingVulnerability>,
 }
 /// Who works on a finding, and by when.
 #[derive(serde::Serialize)]
@@ -3795,7 +4125,7 @@ pub struct Occurrence {
     /// The advisory's product entry that decided, or empty.
     #[prost(string, tag = "12")]
     pub entry: ::prost::alloc::string::String,
-    /// The advisory's vulnerabilities that concern this device.
+    /// The vulnerabilities of the advisory or the scanner's check that concern this device.
     #[prost(string, repeated, tag = "13")]
     pub vulnerability_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The acceptance or answer in force.
@@ -3902,6 +4232,9 @@ pub struct Evidence {
     /// The device's own end of support, if it is later than its model's and nobody has confirmed it.
     #[prost(string, tag = "12")]
     pub unconfirmed_end_of_support: ::prost::alloc::string::String,
+    /// The checks of scanners that report it, such as `nessus:97833`; also with an advisory.
+    #[prost(string, repeated, tag = "13")]
+    pub scanner_checks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

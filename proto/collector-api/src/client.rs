@@ -141,6 +141,15 @@ impl CollectorClient {
         Ok(answer)
     }
 
+    /// Sends what was read of a vulnerability scanner's report.
+    pub async fn import_scan_report(
+        &self,
+        request: v1::ImportScanReportRequest,
+    ) -> Result<v1::ImportSightingsResponse, Error> {
+        let path = "/ward.collector.v1.DiscoveryService/ImportScanReport";
+        self.call(path, request).await
+    }
+
     /// Lists the hosts that were seen outside of Ward's routes.
     pub async fn list_hosts(
         &self,

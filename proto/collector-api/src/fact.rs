@@ -74,3 +74,11 @@ pub fn normal_mac(text: &str) -> Option<String> {
     let is_mac = digits.len() == 12 && digits.bytes().all(|it| it.is_ascii_hexdigit());
     is_mac.then(|| [0, 2, 4, 6, 8, 10].map(|at| &digits[at..at + 2]).join(":"))
 }
+
+/// As [`normal_mac`], if it is the address of one interface: neither a group's nor zeros.
+#[must_use]
+pub fn unicast_mac(text: &str) -> Option<String> {
+    let mac = normal_mac(text)?;
+    let is_group = u8::from_str_radix(&mac[..2], 16).ok()? & 1 == 1;
+    (!is_group && mac != "00:00:00:00:00:00").then_some(mac)
+}

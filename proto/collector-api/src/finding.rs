@@ -3,7 +3,7 @@
 use common::released_text::findings::both_versions;
 use strum::{Display, EnumIter, EnumString, IntoStaticStr};
 
-use crate::v1::{Finding, FindingAdvisory, FindingChange, Occurrence};
+use crate::v1::{Finding, FindingAdvisory, FindingChange, FindingVulnerability, Occurrence};
 
 /// The rule for devices that an advisory affects. Its subject is the advisory's id.
 pub const ADVISORY: &str = "advisory";
@@ -96,6 +96,15 @@ impl Finding {
     #[must_use]
     pub fn id(&self) -> String {
         format!("F-{}", self.number)
+    }
+
+    /// Those of its advisory, or of a scanner's check; the worst first.
+    #[must_use]
+    pub fn vulnerabilities(&self) -> &[FindingVulnerability] {
+        match &self.advisory {
+            Some(advisory) => &advisory.vulnerabilities,
+            None => &self.scanned_vulnerabilities,
+        }
     }
 
     /// What to do on one of its devices. An advisory may have another fix for each product.

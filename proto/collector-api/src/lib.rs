@@ -12,6 +12,7 @@
 //! * Which messages become JSON: `AS_JSON` in `../../codegen/src/collector_contract.rs`
 //! * A kind of event: `event.rs`
 //! * A kind of alert: `alert.rs`
+//! * The name of a scanner: `scan.rs`
 //! * A reason of a refusal: `refusal.rs`
 //! * A state of a finding: `finding.rs`
 //! * The facts of a finding's evidence: `evidence.rs`
@@ -33,6 +34,7 @@ pub mod limits;
 pub mod password;
 mod program;
 pub mod refusal;
+pub mod scan;
 mod siem;
 mod status;
 #[cfg(test)]

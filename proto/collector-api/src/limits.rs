@@ -28,3 +28,22 @@ pub(crate) const PING_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The addresses from which one edge connects to devices.
 pub const SOURCE_ADDRESSES_MAX: usize = 256;
+
+/// The hosts of one scanner's report, and its checks.
+pub const REPORT_HOSTS_MAX: usize = 20_000;
+pub const REPORT_CHECKS_MAX: usize = 50_000;
+
+/// The results of one report, and those that a collector stores. Informational ones do not count.
+pub const SCAN_RESULTS_MAX: usize = 1_000_000;
+
+/// The same of one host.
+pub const HOST_RESULTS_MAX: usize = 10_000;
+
+/// The CVE numbers of one check. A decision names them all, in one document.
+pub const CHECK_CVES_MAX: usize = 2_000;
+
+pub const CHECK_TITLE_CHARS_MAX: usize = 200;
+pub const CHECK_SOLUTION_CHARS_MAX: usize = 400;
+
+/// The MAC addresses of one scanned host.
+pub const HOST_MACS_MAX: usize = 32;

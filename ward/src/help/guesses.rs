@@ -47,9 +47,9 @@ pub(super) const COMMANDS: &[(&str, &str, &str)] = &[
     ),
     (
         "",
-        "scan nmap discover",
-        "Ward scans nothing itself: `ward discovery import FILE` reads the results of nmap, and \
-         `ward discovery list` shows the hosts",
+        "scan nmap nessus greenbone openvas qualys discover",
+        "Ward scans nothing itself: `ward discovery import FILE` reads the report of a scanner or \
+         of nmap, and `ward discovery exclusions` lists what they must not touch",
     ),
     ("", "inventory asset assets", "use `ward device list`"),
     (

@@ -1,5 +1,5 @@
 //! `ward discovery import`. A file is only unpacked and passed on: the collector reads it, in a
-//! process that has no keys and can change nothing.
+//! process that has no keys and can change nothing. The exception is a scanner's `report`.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -13,22 +13,25 @@ use collector_api::v1::{
 };
 use common::networks::parse_network;
 use ipnet::IpNet;
+use scanners::limits::{HEAD_BYTES, REPORT_BYTES_MAX};
 
 use super::parts::{LINE_BYTES_MAX, Parts};
 use super::summary::{REFUSED, Summary, counts};
-use super::{destination, follow};
+use super::{destination, follow, report};
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;
 use crate::error::{Failure, Reason};
 use crate::output::{self, Format, print, print_note};
 use crate::progress;
 use crate::runtime;
+use crate::time::TypedTime;
 
 /// Which files.
 #[derive(Args, Debug)]
 pub(crate) struct ImportArguments {
-    /// The output of `nft -j list table inet ward_discovery` or `nmap -oX`, Zeek's conn.log or
-    /// notice.log, or Suricata's eve.json, also with gzip; `-` is standard input.
+    /// A report of Nessus (.nessus), Greenbone (XML) or Qualys (CSV), the output of `nmap -oX` or
+    /// `nft -j list table inet ward_discovery`, Zeek's conn.log or notice.log, or Suricata's
+    /// eve.json, also with gzip; `-` is standard input.
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// Store only hosts of this network; may be repeated [default: all; of logs, private ones
@@ -41,6 +44,9 @@ pub(crate) struct ImportArguments {
     /// Continue with the lines that Suricata or Zeek appends, also after a rotation, until Ctrl-C.
     #[arg(long)]
     follow: bool,
+    /// When the scan was made, for a scanner's report that has no times.
+    #[arg(long, value_name = "TIME", conflicts_with = "follow")]
+    scanned_at: Option<TypedTime>,
 }
 
 impl ImportArguments {
@@ -98,15 +104,52 @@ struct Import<'a> {
 
 impl Import<'_> {
     async fn send(&mut self, path: &Path) -> Result<(), Failure> {
-        let unreadable = |error: io::Error| Failure::io("cannot read the file", &error);
         progress::report(format!("reading {}", path.display()));
+        let mut file_bytes = 0;
         let input: Box<dyn Read> = if path == Path::new("-") {
             progress::stop();
             Box::new(io::stdin())
         } else {
-            Box::new(File::open(path).map_err(unreadable)?)
+            let file = File::open(path).map_err(unreadable)?;
+            file_bytes = file.metadata().map_err(unreadable)?.len();
+            Box::new(file)
         };
         let mut parts = Parts::open(input).map_err(unreadable)?;
+
+        match scanners::report::Format::of(&parts.head(HEAD_BYTES))? {
+            Some(_) if file_bytes > REPORT_BYTES_MAX => Err(scanners::report::too_large().into()),
+            Some(format) => self.send_reports(path, parts, format).await,
+            None => self.send_parts(path, parts).await,
+        }
+    }
+
+    async fn send_reports(
+        &mut self,
+        path: &Path,
+        parts: Parts,
+        format: scanners::report::Format,
+    ) -> Result<(), Failure> {
+        let mut outcome = Ok(());
+        for mut report in report::read(parts, format, self.arguments.scanned_at.as_ref())? {
+            report.request.networks = self.arguments.networks();
+            let answer = report.send(&self.collector).await?;
+            print(self.format, &self.summary(path, &answer))?;
+
+            outcome = outcome.and(report::check_taken(&answer));
+            self.accounts.extend(answer.account);
+        }
+        outcome
+    }
+
+    fn summary<'s>(&self, path: &Path, answer: &'s ImportSightingsResponse) -> Summary<'s> {
+        Summary {
+            file: path.display().to_string(),
+            answer,
+            is_one_of_several: self.arguments.files.len() > 1,
+        }
+    }
+
+    async fn send_parts(&mut self, path: &Path, mut parts: Parts) -> Result<(), Failure> {
         let first = self.accounts.len();
         loop {
             let part = parts.read(PART_BYTES).map_err(unreadable)?;
@@ -123,12 +166,7 @@ impl Import<'_> {
             };
             let mut answer = self.collector.import_sightings(request).await?;
             add_unpacking(&mut answer, &parts);
-            let summary = Summary {
-                file: path.display().to_string(),
-                answer: &answer,
-                is_one_of_several: self.arguments.files.len() > 1,
-            };
-            print(self.format, &summary)?;
+            print(self.format, &self.summary(path, &answer))?;
             // An older collector sends no account, and counts hosts instead of rows.
             if answer.account.is_none() && answer.hosts == 0 && answer.unreadable > 0 {
                 return Err(Failure::new(Reason::INVALID_ARGUMENT, "no row was taken"));
@@ -139,6 +177,10 @@ impl Import<'_> {
             }
         }
     }
+}
+
+fn unreadable(error: io::Error) -> Failure {
+    Failure::io("cannot read the file", &error)
 }
 
 /// Adds what the collector cannot know.
@@ -168,6 +210,7 @@ fn add_unpacking(answer: &mut ImportSightingsResponse, parts: &Parts) {
             reason: CUT_OFF.to_owned(),
             last_line: parts.lines + 1,
             count: 1,
+            host: String::new(),
         });
     }
 }

@@ -6,6 +6,8 @@ mod follow;
 pub(crate) mod import;
 mod open_log;
 mod parts;
+mod report;
+mod report_summary;
 mod summary;
 mod tail;
 mod totals;

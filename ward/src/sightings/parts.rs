@@ -53,6 +53,33 @@ impl Parts {
         })
     }
 
+    /// The first bytes, which are still read after this.
+    pub(crate) fn head(&mut self, bytes: u64) -> String {
+        let mut head = Vec::new();
+        let read = self.input.by_ref().take(bytes).read_to_end(&mut head);
+        let text = String::from_utf8_lossy(&head).into_owned();
+
+        // An error, such as that of gzip that is cut off, belongs after the bytes.
+        let rest: Box<dyn Read> = match read {
+            Ok(_) => Box::new(std::mem::replace(
+                &mut self.input,
+                BufReader::new(Box::new(io::empty())),
+            )),
+            Err(error) => Box::new(Failing(Some(error))),
+        };
+        self.input = BufReader::new(Box::new(Cursor::new(head).chain(rest)));
+        text
+    }
+
+    /// All of the file as valid UTF-8, for a reader that needs no parts.
+    pub(crate) fn into_text(self) -> impl BufRead {
+        BufReader::new(Transcoder {
+            input: self.input,
+            decoder: UTF_8.new_decoder_with_bom_removal(),
+            text: Cursor::default(),
+        })
+    }
+
     /// Reads about `bytes`, to the end of a line. A log's `#fields` line is repeated in each part.
     pub(crate) fn read(&mut self, bytes: u64) -> io::Result<Part> {
         let mut content = self.header.clone();
@@ -113,7 +140,16 @@ fn peek(mut input: Box<dyn Read>) -> io::Result<(Vec<u8>, Box<dyn Read>)> {
     Ok((head.clone(), Box::new(Cursor::new(head).chain(input))))
 }
 
-/// Reads UTF-16 as UTF-8.
+/// Returns an error once.
+struct Failing(Option<io::Error>);
+
+impl Read for Failing {
+    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+        self.0.take().map_or(Ok(0), Err)
+    }
+}
+
+/// Reads a character set as UTF-8, and replaces what is not valid.
 struct Transcoder {
     input: BufReader<Box<dyn Read>>,
     decoder: Decoder,

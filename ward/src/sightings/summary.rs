@@ -4,6 +4,7 @@ use collector_api::v1::{ImportAccount, ImportRows, ImportSightingsResponse};
 use common::text::{counted, first_of, grouped};
 use serde::Serialize;
 
+use super::report_summary;
 use crate::output::Output;
 
 #[derive(Serialize)]
@@ -28,6 +29,7 @@ impl Output for Summary<'_> {
             None => self.answer.warnings.clone(),
         };
         lines.extend(warnings.iter().map(|warning| format!("  {warning}")));
+        lines.extend(self.answer.scan.iter().flat_map(report_summary::results));
         if let Some(account) = account {
             lines.extend(account.assumed.iter().map(|assumed| {
                 let notes = assumed.notes.iter().flat_map(|note| ["; ", note]);
@@ -37,7 +39,10 @@ impl Output for Summary<'_> {
                     notes.collect::<String>()
                 )
             }));
-            lines.extend(omitted(&account.rows));
+            lines.extend(match self.answer.scan {
+                Some(_) => report_summary::omitted(&account.rows),
+                None => omitted(&account.rows),
+            });
             lines.push(counts(account));
         }
         lines.join("\n") + "\n"

@@ -6,7 +6,7 @@ import { h } from "./dom.js";
 import { choice, setShown, textField } from "./fields.js";
 import { DAY_MS, count, date, sentence } from "./format.js";
 import { note } from "./labels.js";
-import { PATCH_STATES, QUESTION } from "./ratings.js";
+import { PATCH_STATES, QUESTION, isOfScanner } from "./ratings.js";
 import { scopeFields, scopeOf, targets } from "./scope.js";
 
 /**
@@ -90,7 +90,7 @@ export function fits(action, data) {
   const conditions = {
     declare: Object.hasOwn(ASKED_FACTS, rule),
     affected: rule === QUESTION,
-    not_affected: !!advisory && state !== "not_affected",
+    not_affected: (!!advisory || isOfScanner(data.finding)) && state !== "not_affected",
     another_product: rule === QUESTION && state !== "not_affected",
     not_ours: rule === QUESTION && data.products.length > 0,
     patch: rule === "advisory",

@@ -6,7 +6,7 @@ import { what } from "./columns.js";
 import { alarms, firmware, rules, segments } from "./controls.js";
 import { adviceForBrowser, taskButtons, taskHandlers } from "./device-tasks.js";
 import { h, onAction, update } from "./dom.js";
-import { DAY_MS, count, date, dateTime, diagnosisText, plain, sentence } from "./format.js";
+import { DAY_MS, count, date, dateTime, diagnosisText, number, plain, sentence } from "./format.js";
 import { HISTORY_ROLES } from "./history.js";
 import {
   FIELDS,
@@ -30,6 +30,7 @@ import { findingLink, rating, stateOf, weakness } from "./ratings.js";
 
 /** Longer lists of events show so many, and the rest on request. */
 const EVENTS_SHOWN = 5;
+const FINDINGS_SHOWN = 10;
 
 /** @type {Record<string, string>} */
 const FACTS = {
@@ -284,8 +285,15 @@ function findings({ findings: all }) {
     plain(it.why),
     stateOf(it),
   ]);
-  const table = simpleTable("Findings", ["Worst", "Finding", "Why", "State"], rows);
-  return card("Findings", "listed", table);
+  const headings = ["Worst", "Finding", "Why", "State"];
+  const others = rows.splice(FINDINGS_SHOWN);
+  const summary = h("summary", {}, `${number(others.length)} more`);
+  return card(
+    "Findings",
+    "listed",
+    simpleTable("Findings", headings, rows),
+    others.length > 0 && h("details", {}, summary, simpleTable("More findings", headings, others)),
+  );
 }
 
 /** @param {DeviceData} data */

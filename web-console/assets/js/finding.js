@@ -16,11 +16,13 @@ import {
   QUESTION,
   externalLink,
   findingTitle,
+  isOfScanner,
   modelOf,
   rating,
   someDevices,
   stateOf,
   until,
+  vulnerabilitiesOf,
   weakness,
 } from "./ratings.js";
 import { SELECTED_MAX, rowBox, showTicks } from "./selection.js";
@@ -218,8 +220,8 @@ function remedy(data) {
   ]);
   const own = finding.remedy.replace(/`([^`]+)`/g, (code, name) => equivalents.get(name) || code);
 
-  // An advisory's text has no commands of Ward.
-  const text = finding.advisory ? finding.remedy : withCode(own);
+  // The text of an advisory or a scanner has no commands of Ward.
+  const text = finding.advisory || isOfScanner(finding) ? finding.remedy : withCode(own);
   return card("What to do", "", h("p", { class: "prose" }, text));
 }
 
@@ -233,7 +235,8 @@ function answerForm({ rule }) {
 /** @param {FindingData} data */
 export function scores({ finding, has_kev: hasKev }) {
   const unlisted = hasKev ? "Not listed" : "Not known";
-  return vulnerabilities("Vulnerabilities", finding.advisory?.vulnerabilities ?? [], unlisted);
+  const unrated = finding.advisory ? "Unrated" : "–";
+  return vulnerabilities("Vulnerabilities", vulnerabilitiesOf(finding), unlisted, unrated);
 }
 
 /** @param {FindingData} data */
@@ -249,13 +252,14 @@ function exploitedFamily({ finding: { exploited_family: family } }) {
  * @param {string} title
  * @param {collector.FindingVulnerability[]} all
  * @param {string} unlisted Of one that is not known to be exploited.
+ * @param {string} unrated Of one without a CVSS score. A scanner rates only its check.
  */
-function vulnerabilities(title, all, unlisted) {
+function vulnerabilities(title, all, unlisted, unrated = "Unrated") {
   const rows = all.map((it) => [
     [h("b", { class: "nowrap" }, it.id), h("small", { class: "advice" }, it.title || it.cwe)],
     it.known_exploited ? badge(["Yes", "stop", "bad"]) : unlisted,
     it.epss === null ? "–" : `${(100 * it.epss).toFixed(1)}\u202f%`,
-    it.cvss === null ? "Unrated" : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
+    it.cvss === null ? unrated : h("span", { title: it.cvss_vector }, it.cvss.toFixed(1)),
   ]);
   if (rows.length === 0) return null;
   const headings = ["Vulnerability", "Exploited elsewhere", "Chance in 30 days (EPSS)", "CVSS"];

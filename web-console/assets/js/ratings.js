@@ -110,3 +110,13 @@ export function modelOf({ vendor, model }) {
   const hasVendor = model.toLowerCase().startsWith(vendor.toLowerCase());
   return (hasVendor ? model : `${vendor} ${model}`).trim();
 }
+
+/** @param {Finding} finding */
+export function isOfScanner({ rule, subject }) {
+  return rule === "scan-vulnerability" && /^(nessus|greenbone|qualys):/.test(subject);
+}
+
+/** @param {Finding} finding */
+export function vulnerabilitiesOf(finding) {
+  return finding.advisory?.vulnerabilities ?? finding.scanned_vulnerabilities;
+}

@@ -7,7 +7,7 @@ import { locations } from "./findings.js";
 import { count, number } from "./format.js";
 import { card, deviceLink, devicesUrl, none, simpleTable, stateBadge } from "./labels.js";
 import { changer, searchField } from "./lists.js";
-import { findingLink, findingsUrl, rating, stateOf } from "./ratings.js";
+import { findingLink, findingsUrl, rating, stateOf, vulnerabilitiesOf } from "./ratings.js";
 
 /**
  * @param {URLSearchParams} parameters
@@ -85,7 +85,7 @@ function findings({ findings: found, has_findings: isKnown }, search) {
   if (found.matching === 0) return card("Findings", "brief", none(empty));
   const terms = search.toUpperCase().split(/\s+/);
   const cells = found.rows.map((it) => {
-    const named = it.advisory?.vulnerabilities.find(({ id }) => terms.includes(id.toUpperCase()));
+    const named = vulnerabilitiesOf(it).find(({ id }) => terms.includes(id.toUpperCase()));
     const note = named && h("small", { class: "advice" }, `It includes ${named.id}.`);
     return [rating(it), [findingLink(it), note], locations(it), stateOf(it)];
   });

@@ -144,9 +144,9 @@ impl<'a> Search<'a> {
         ]
         .join("\n");
         let mut parts = vec![&*own, &*finding.title, &*finding.why, &*finding.subject];
+        let vulnerabilities = finding.vulnerabilities().iter();
+        parts.extend(vulnerabilities.flat_map(|it| [&*it.id, &*it.title]));
         if let Some(advisory) = &finding.advisory {
-            let vulnerabilities = advisory.vulnerabilities.iter();
-            parts.extend(vulnerabilities.flat_map(|it| [&*it.id, &*it.title]));
             parts.extend([&*advisory.description, &*finding.remedy]);
         }
         self.is_in(&parts.join("\n"))

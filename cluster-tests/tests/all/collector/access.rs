@@ -207,7 +207,7 @@ async fn a_gateway_changes_no_host_of_a_device_that_it_does_not_serve() {
     }
     let hosts = async || {
         site.collector
-            .list_hosts(v1::ListHostsRequest {})
+            .list_hosts(v1::ListHostsRequest::default())
             .await
             .unwrap()
     };

@@ -21,6 +21,7 @@ use common::reason::Reason;
 
 pub(crate) use self::sink::Format;
 pub(super) use self::sink::{Sink, Summary};
+pub(super) use self::values::is_hostname;
 
 /// Passes each row to the sink. `line_offset` is added to the numbers of lines.
 ///
@@ -44,7 +45,8 @@ pub(super) fn read(content: &[u8], line_offset: u64, mut sink: Sink<'_>) -> Resu
     if sink.summary.formats.is_empty() {
         let message = format!(
             "{}: import the output of `nft -j list table inet ward_discovery` or of `nmap -oX`, \
-             Zeek's conn.log or notice.log, or Suricata's eve.json",
+             Zeek's conn.log or notice.log, Suricata's eve.json, or with `ward discovery import` a \
+             report of Nessus (.nessus), Greenbone (XML) or Qualys (CSV)",
             why_unknown(content)
         );
         return Err(Error::new(Reason::InvalidArgument, message));

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 
+use collector_api::fact::unicast_mac;
 use findings::host::{Sighting, Source, Transport};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::sink::{Format, Sink};
-use super::values::{first_line, unicast_mac};
+use super::values::first_line;
 use crate::discovery::account::Omission;
 
 #[derive(Deserialize)]

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use collector_api::fact::unicast_mac;
 use findings::host::{Alert, Port, Scan, ScanOptions, Sighting, Source, Transport};
 use findings::limits::{HOST_ALERTS_MAX, HOST_PORTS_MAX};
 use quick_xml::Reader;
@@ -10,7 +11,7 @@ use quick_xml::events::{BytesStart, Event};
 
 use super::nmap_scripts;
 use super::sink::{Format, Row, Sink};
-use super::values::{is_identifier, unicast_mac};
+use super::values::{is_hostname, is_identifier};
 use crate::discovery::account::Omission;
 use crate::limits::{SCAN_RANGES_MAX, SCAN_SCRIPTS_MAX};
 
@@ -355,11 +356,6 @@ fn text(tag: &BytesStart<'_>, name: &str) -> String {
 
 fn has_priority(line: &str) -> bool {
     matches!(line.as_bytes(), [b'<', b'0'..=b'9', ..])
-}
-
-fn is_hostname(name: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
-    (1..=253).contains(&name.len()) && name.bytes().all(is_allowed)
 }
 
 /// The reasons for `up` by which a host is on the scanner's link, or has accepted a connection.

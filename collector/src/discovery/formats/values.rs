@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use collector_api::scan::cves_in;
 use findings::host::{Alert, Sighting, Source};
 use serde_json::Value;
 
@@ -46,13 +47,6 @@ pub(super) fn optional_address(text: Option<String>) -> Result<Option<IpAddr>, O
     address.map_err(|_| Omission::Refused("an address is no IP address"))
 }
 
-/// The MAC address of one interface: neither a group's nor zeros.
-pub(super) fn unicast_mac(text: &str) -> Option<String> {
-    let mac = collector_api::fact::normal_mac(text)?;
-    let is_group = u8::from_str_radix(&mac[..2], 16).ok()? & 1 == 1;
-    (!is_group && mac != "00:00:00:00:00:00").then_some(mac)
-}
-
 /// An alert as each of its two ends has it; a log may lack either.
 pub(super) fn both_ends(
     source: Source,
@@ -84,6 +78,11 @@ pub(super) fn is_identifier(text: &str) -> bool {
     (1..=ALERT_TEXT_BYTES_MAX).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
+pub(in crate::discovery) fn is_hostname(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    (1..=253).contains(&name.len()) && name.bytes().all(is_allowed)
+}
+
 /// Text as it is stored: bounded, and printable ASCII.
 pub(super) fn printable(text: &str) -> String {
     let letters = text.trim().chars().take(ALERT_TEXT_BYTES_MAX);
@@ -91,25 +90,15 @@ pub(super) fn printable(text: &str) -> String {
     letters.collect()
 }
 
-/// The first CVE numbers in a text; also `cve2017-5638` and `CVE_2019_0708`.
+/// The first CVE numbers in a text.
 pub(super) fn cves(text: &str) -> Vec<String> {
-    let text = text.to_ascii_uppercase().replace('_', "-");
     let mut found = Vec::new();
-    for number in text.split("CVE").skip(1).filter_map(cve) {
+    for number in cves_in(text) {
         if found.len() < ALERT_CVES_MAX && !found.contains(&number) {
             found.push(number);
         }
     }
     found
-}
-
-fn cve(text: &str) -> Option<String> {
-    let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
-    let (year, rest) = text.strip_prefix('-').unwrap_or(text).split_at_checked(4)?;
-    let rest = rest.strip_prefix('-').filter(|_| digits(year) == 4)?;
-    let number = &rest[..digits(rest)];
-    let is_number = (4..=7).contains(&number.len());
-    is_number.then(|| format!("CVE-{year}-{number}"))
 }
 
 /// What sites set as Zeek's `Log::default_scope_sep` instead of a dot.

@@ -2,10 +2,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use collector_api::fact::unicast_mac;
 use findings::host::{Port, Sighting, Source, Transport};
 
 use super::sink::{Format, Row, Sink};
-use super::values::{Fields, both_ends, end_of, optional_address, unicast_mac};
+use super::values::{Fields, both_ends, end_of, optional_address};
 use super::zeek_alerts;
 use crate::discovery::account::Omission;
 

@@ -43,21 +43,26 @@ pub(super) fn class(change: &v1::FindingChange, budget: &Budget) -> (u32, u32, V
             "first_seen_time": Some(occurrence.since_ms).filter(|ms| *ms != 0),
         },
     });
-    let Some(advisory) = finding.advisory.as_ref().filter(|it| !it.id.is_empty()) else {
+    let advisory = finding.advisory.as_ref().filter(|it| !it.id.is_empty());
+    let all = vulnerabilities(finding, occurrence);
+    if advisory.is_none() && all.is_empty() {
         attributes["remediation"] = json!({ "desc": finding.remedy_on(occurrence) });
         return (DETECTION_FINDING, activity, attributes);
-    };
-    let all = vulnerabilities(finding, occurrence);
+    }
     let shown = budget.vulnerabilities(&all).iter().copied();
     let mut shown: Vec<Value> = shown.map(vulnerability).collect();
     if shown.is_empty() {
-        shown.push(json!({ "advisory": { "uid": advisory.id, "title": advisory.title } }));
+        let (id, title) =
+            advisory.map_or((&finding.subject, &finding.title), |it| (&it.id, &it.title));
+        shown.push(json!({ "advisory": { "uid": id, "title": title } }));
     }
     // The remedy is that of all of them.
     shown[0]["remediation"] = json!({ "desc": finding.remedy_on(occurrence) });
     attributes["vulnerabilities"] = shown.into();
-    attributes["finding_info"]["desc"] = json!(advisory.title);
-    attributes["finding_info"]["src_url"] = json!(advisory.url);
+    if let Some(advisory) = advisory {
+        attributes["finding_info"]["desc"] = json!(advisory.title);
+        attributes["finding_info"]["src_url"] = json!(advisory.url);
+    }
     attributes["confidence_id"] = json!(if finding.rule == QUESTION { LOW } else { HIGH });
     (VULNERABILITY_FINDING, activity, attributes)
 }

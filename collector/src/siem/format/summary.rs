@@ -240,7 +240,7 @@ pub(super) fn vulnerabilities<'a>(
     occurrence: &v1::Occurrence,
 ) -> Vec<&'a v1::FindingVulnerability> {
     let ids = &occurrence.vulnerability_ids;
-    let all = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
+    let all = finding.vulnerabilities().iter();
     all.filter(|it| !it.id.is_empty() && (ids.is_empty() || ids.contains(&it.id)))
         .collect()
 }

@@ -227,7 +227,7 @@ async fn open_findings(
     for finding in &listed.findings {
         let mut own = case.findings.iter();
         let is_of_case = own.any(|it| it.rule == finding.rule && it.subject == finding.subject);
-        let named = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
+        let named = finding.vulnerabilities().iter();
         let exploited: Vec<_> = named.filter(|it| it.known_exploited).collect();
         for occurrence in &finding.occurrences {
             let ids = &occurrence.vulnerability_ids;

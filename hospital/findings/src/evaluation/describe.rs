@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use collector_api::v1::Finding;
+use collector_api::v1::{Finding, FindingVulnerability};
 use common::text::first_of;
 
-use super::detection::Detections;
+use super::detection::{Detection, Detections};
 use super::rating;
 
 /// The finding as its worst detection describes it, with the vulnerabilities of all.
 pub(super) fn describe(rule: &str, detections: &Detections<'_>) -> Option<Finding> {
     let worst = detections.values().rev().max_by_key(|it| it.severity)?;
     let mut advisory = worst.advisory.as_ref().map(|it| (*it.advisory).clone());
-    if let Some(advisory) = &mut advisory {
-        let all = detections.values().filter_map(|it| it.advisory.as_ref());
-        let all = all.flat_map(|it| &it.advisory.vulnerabilities);
-        let mut seen = HashSet::new();
-        advisory.vulnerabilities = all.filter(|it| seen.insert(&it.id)).cloned().collect();
+    let mut scanned_vulnerabilities = Vec::new();
+    match &mut advisory {
+        Some(advisory) => advisory.vulnerabilities = vulnerabilities(detections),
+        None => scanned_vulnerabilities = vulnerabilities(detections),
     }
 
     let mut finding = Finding {
@@ -26,11 +25,24 @@ pub(super) fn describe(rule: &str, detections: &Detections<'_>) -> Option<Findin
         severity: worst.severity.as_str().to_owned(),
         remedy: worst.remedy.clone(),
         advisory,
+        scanned_vulnerabilities,
         exploited_family: worst.exploited_family.as_deref().cloned(),
         ..Finding::default()
     };
     rating::rate(&mut finding);
     Some(finding)
+}
+
+/// Those of all devices, each once. Most devices share one list.
+fn vulnerabilities(detections: &Detections<'_>) -> Vec<FindingVulnerability> {
+    let mut seen_lists = HashSet::new();
+    let lists = detections.values().map(Detection::vulnerabilities);
+    let all = lists
+        .filter(|list| seen_lists.insert(list.as_ptr()))
+        .flatten();
+
+    let mut seen = HashSet::new();
+    all.filter(|it| seen.insert(&it.id)).cloned().collect()
 }
 
 /// The title of a question that is about more than one model and version.

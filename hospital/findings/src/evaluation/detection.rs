@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use advisories::Catalog;
 use collector_api::v1::{
-    DecisionInForce, Evidence, ExploitedFamily, FindingAdvisory, ListedProduct, Occurrence,
+    DecisionInForce, Evidence, ExploitedFamily, FindingAdvisory, FindingVulnerability,
+    ListedProduct, Occurrence,
 };
 use inventory::{Row, Snapshot};
 use kms_client::model::Secret;
@@ -20,7 +21,7 @@ use super::vlans::Vlans;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;
-use crate::severity::Severity;
+use crate::severity::{Rating, Severity};
 
 pub struct Input<'a> {
     pub snapshot: &'a Snapshot,
@@ -73,6 +74,8 @@ pub(crate) struct Detection<'a> {
     pub(crate) advisory: Option<AdvisoryDetection>,
     /// Only from the rule for the end of support.
     pub(crate) exploited_family: Option<Arc<ExploitedFamily>>,
+    /// Only from a scanner's check: its CVEs that no advisory's finding has for this device.
+    pub(crate) scanned: Option<Arc<[FindingVulnerability]>>,
 }
 
 /// The detections of one finding, by device id.
@@ -106,13 +109,26 @@ impl Detection<'_> {
         self.advisory.as_ref()?.question.as_ref()
     }
 
+    pub(crate) fn rating(&self) -> Rating {
+        if self.vulnerabilities().iter().any(|it| it.known_exploited) {
+            Rating::Exploited
+        } else {
+            Rating::Of(self.severity)
+        }
+    }
+
+    pub(crate) fn vulnerabilities(&self) -> &[FindingVulnerability] {
+        match &self.advisory {
+            Some(matched) => &matched.advisory.vulnerabilities,
+            None => self.scanned.as_deref().unwrap_or_default(),
+        }
+    }
+
     /// The device with all that decisions are bound to. `former` is its stored occurrence.
     pub(crate) fn bound_occurrence(&self, former: Option<&Occurrence>) -> Occurrence {
         let mut occurrence = product::occurrence(self.row);
-        if let Some(matched) = &self.advisory {
-            let vulnerabilities = matched.advisory.vulnerabilities.iter();
-            occurrence.vulnerability_ids = vulnerabilities.map(|it| it.id.clone()).collect();
-        }
+        let vulnerabilities = self.vulnerabilities().iter();
+        occurrence.vulnerability_ids = vulnerabilities.map(|it| it.id.clone()).collect();
 
         if let Some(question) = self.question() {
             // That of 0.4.0 changes with the file. Its answers last as long as the present ones.

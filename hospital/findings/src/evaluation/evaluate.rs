@@ -1,5 +1,6 @@
 //! One evaluation: runs the rules, applies decisions, and compares the result with the register.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use advisories::Verdict;
@@ -21,7 +22,7 @@ use super::rules::advisory::Successor;
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, released_questions, resolution, rules};
 use crate::decision::Outcome;
-use crate::limits::{OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
+use crate::limits::{OCCURRENCES_MAX, OCCURRENCES_RESERVED, RESOLVED_RETENTION_MS};
 use crate::patch::Patches;
 use inventory::software_version::same_version;
 
@@ -46,7 +47,7 @@ pub fn evaluate(
             .map(|row| (&*row.id, row))
             .collect(),
         own: OwnAddresses::of(input),
-        retention_ms: if stored > OCCURRENCES_MAX / 10 * 9 {
+        retention_ms: if stored > OCCURRENCES_MAX / 10 * 9 || register.dropped > 0 {
             DAY_MS
         } else {
             RESOLVED_RETENTION_MS
@@ -63,7 +64,14 @@ pub fn evaluate(
         evaluation.resolve_others(entry, &detections);
         evaluation.update(&key.0, entry, detections);
     }
-    for ((rule, _), detections) in detected {
+
+    // Where not all fit, the least severe ones are left out.
+    let mut new = Vec::from_iter(detected);
+    if new.iter().map(|(_, all)| all.len()).sum::<usize>() + OCCURRENCES_RESERVED > evaluation.free
+    {
+        new.sort_by_cached_key(|(_, all)| Reverse(all.values().map(Detection::rating).max()));
+    }
+    for ((rule, _), detections) in new {
         evaluation.update(&rule, &Entry::default(), detections);
     }
     evaluation.update
@@ -72,8 +80,8 @@ pub fn evaluate(
 /// The detections by rule and subject.
 fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
     let mut detected = BTreeMap::<_, Detections<'a>>::new();
-    for rule in Rule::ALL {
-        for detection in rules::detect(rule, input) {
+    let mut add = |rule: Rule, all: Vec<Detection<'a>>| {
+        for detection in all {
             let is_question = detection.question().is_some();
             let rule = if is_question { Rule::Question } else { rule };
             let detections = detected
@@ -87,6 +95,17 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
                 detections.insert(&row.id, detection);
             }
         }
+    };
+
+    for rule in Rule::ALL {
+        let detections = rules::detect(rule, input);
+        if rule == Rule::Advisory {
+            add(
+                Rule::ScanVulnerability,
+                rules::scanner_result::detect(input, &detections),
+            );
+        }
+        add(rule, detections);
     }
     detected
 }
@@ -109,7 +128,7 @@ struct Evaluation<'a> {
 impl Evaluation<'_> {
     /// Updates a finding and its detected devices. A new finding has the number 0.
     fn update(&mut self, rule: &str, entry: &Entry, mut detections: Detections<'_>) {
-        detections.retain(|id, _| entry.occurrences.contains_key(*id) || self.reserve());
+        detections.retain(|id, it| entry.occurrences.contains_key(*id) || self.reserve(it));
         let Some(mut finding) = describe(rule, &detections) else {
             return;
         };
@@ -140,8 +159,14 @@ impl Evaluation<'_> {
         }
     }
 
-    fn reserve(&mut self) -> bool {
-        let fits = self.free > 0;
+    fn reserve(&mut self, detection: &Detection<'_>) -> bool {
+        let is_of_scanner = detection.scanned.is_some();
+        let fits = self.free
+            > if is_of_scanner {
+                OCCURRENCES_RESERVED
+            } else {
+                0
+            };
         if fits {
             self.free -= 1;
         } else {
@@ -413,6 +438,7 @@ impl Evaluation<'_> {
             .input
             .decisions
             .latest(&finding.rule, advisory.subject(), &occurrence);
+        let is_confirmed = || rules::confirmations::has_any(self.input, row, former);
         match (identities::find(self.input.catalog, advisory), answer) {
             (None, _) => "The advisory was removed from the collector.".to_owned(),
             (Some(it), _) if it.withdrawn => "The advisory was withdrawn.".to_owned(),
@@ -430,6 +456,9 @@ impl Evaluation<'_> {
             }
             (Some(current), _) => match rules::advisory::successor(self.input, row, current) {
                 Some(Successor::Other(id)) => format!("It is now listed under {id}."),
+                Some(Successor::Question) if finding.rule == QUESTION && is_confirmed() => {
+                    "A scanner has found one of its CVEs, so it is now a finding.".to_owned()
+                }
                 Some(Successor::Question) => {
                     format!("It is now in the one question about {}.", current.id)
                 }

@@ -31,7 +31,7 @@ impl Scores {
     }
 
     pub(super) fn of_finding(finding: &Finding) -> Self {
-        Self::of(finding.advisory.iter().flat_map(|it| &it.vulnerabilities))
+        Self::of(finding.vulnerabilities())
     }
 
     /// The worse one first.
@@ -62,16 +62,15 @@ pub(super) fn rate(finding: &mut Finding) {
 
     let scores = Scores::of_finding(finding);
     let Some(advisory) = &mut finding.advisory else {
-        finding.worst = match finding.exploited_family {
-            Some(_) => Rating::Exploited.to_string(),
-            None => finding.severity.clone(),
+        sort_worst_first(&mut finding.scanned_vulnerabilities);
+        finding.worst = if scores.known_exploited || finding.exploited_family.is_some() {
+            Rating::Exploited.to_string()
+        } else {
+            finding.severity.clone()
         };
         return;
     };
-    advisory.vulnerabilities.sort_by(|one, other| {
-        let by_scores = Scores::of([one]).worst_first(&Scores::of([other]));
-        by_scores.then_with(|| one.id.cmp(&other.id))
-    });
+    sort_worst_first(&mut advisory.vulnerabilities);
     finding.severity = scores.severity().as_str().to_owned();
     if finding.rule == QUESTION {
         finding.worst = Rating::Undecided.to_string();
@@ -84,32 +83,42 @@ pub(super) fn rate(finding: &mut Finding) {
     };
 }
 
+fn sort_worst_first(vulnerabilities: &mut [FindingVulnerability]) {
+    vulnerabilities.sort_by(|one, other| {
+        let by_scores = Scores::of([one]).worst_first(&Scores::of([other]));
+        by_scores.then_with(|| one.id.cmp(&other.id))
+    });
+}
+
 /// Rates a finding by the vulnerabilities of some of its devices.
 pub(super) fn rate_for<'a>(
     finding: &mut Finding,
     occurrences: impl Iterator<Item = &'a Occurrence>,
 ) {
-    if let Some(advisory) = &mut finding.advisory {
-        let ids: HashSet<_> = occurrences.flat_map(|it| &it.vulnerability_ids).collect();
-        advisory.vulnerabilities.retain(|it| ids.contains(&it.id));
-        rate(finding);
-    }
+    let vulnerabilities = match &mut finding.advisory {
+        Some(advisory) => &mut advisory.vulnerabilities,
+        None if finding.scanned_vulnerabilities.is_empty() => return,
+        None => &mut finding.scanned_vulnerabilities,
+    };
+
+    let ids: HashSet<_> = occurrences.flat_map(|it| &it.vulnerability_ids).collect();
+    vulnerabilities.retain(|it| ids.contains(&it.id));
+    rate(finding);
 }
 
 /// The rating by those vulnerabilities that concern one device.
 #[must_use]
 pub fn worst_on(finding: &Finding, occurrence: &Occurrence) -> Rating {
-    let Some(advisory) = finding
-        .advisory
-        .as_ref()
-        .filter(|_| finding.rule == ADVISORY)
-    else {
+    let all = finding.vulnerabilities().iter();
+    let has_all = all.len() == 0 || all.len() == occurrence.vulnerability_ids.len();
+    if has_all || finding.rule == QUESTION {
         return Rating::named(&finding.worst);
-    };
-    let all = advisory.vulnerabilities.iter();
-    if all.len() == occurrence.vulnerability_ids.len() {
-        Rating::named(&finding.worst)
+    }
+
+    let scores = Scores::of(all.filter(|it| occurrence.vulnerability_ids.contains(&it.id)));
+    if finding.rule == ADVISORY || scores.known_exploited {
+        scores.worst()
     } else {
-        Scores::of(all.filter(|it| occurrence.vulnerability_ids.contains(&it.id))).worst()
+        Rating::named(&finding.severity)
     }
 }

@@ -1,6 +1,7 @@
 //! The names of the rules.
 
 use collector_api::finding::{ADVISORY, QUESTION};
+use collector_api::scan::SCAN_VULNERABILITY;
 use collector_api::v1::Finding;
 
 use crate::decision::{UNCLEAR_SYSTEM, UNNAMED_MODEL};
@@ -48,6 +49,10 @@ pub enum Rule {
     /// the model has ended. Resolved when you declare a supported system or a later date, but not
     /// when you clear the field.
     EndOfSupport,
+    /// Medium; high for life support. A report of a scanner or of nmap has a device that must not be
+    /// scanned. Resolved after 7 days if the same tool has since scanned its /24 without it, or
+    /// when you declare `--scanning allowed`.
+    ForbiddenScan,
     /// High; low for the hospital's own addresses. A host has a connection with an address that a
     /// threat feed lists, or a device's firmware has a listed digest. Resolved when the indicator
     /// is revoked, after 30 days without that traffic, or with another version.
@@ -64,7 +69,8 @@ pub enum Rule {
     /// licence keys, and never become too old.
     OldPassword,
     /// Medium. A segment has no imported scan from the last 90 days, or its `--scan-every`.
-    /// Resolved when a new scan reaches a port of one of its devices.
+    /// Resolved when a new scan reaches a port of one of its devices. Devices that must not be
+    /// scanned do not get it.
     OldScan,
     /// Low to high. The device has traffic outside its routes, other than DNS, NTP and the like.
     /// Resolved when a route carries it, a box drops it, or after 30 days without it.
@@ -80,8 +86,9 @@ pub enum Rule {
     /// Medium or high. nmap finds Telnet, FTP, SMB, RDP, VNC or the like. Resolved when a later
     /// scan of that port finds it closed.
     RiskyPort,
-    /// An nmap script reports a vulnerability, and its severity. Resolved when the same scripts no
-    /// longer do, or the port is closed.
+    /// A scanner's report or an nmap script has a vulnerability, with its severity; `KEV` if a
+    /// scanner's CVE is in that catalog. Resolved when a later scan by the same tool could have
+    /// found it, and has not.
     ScanVulnerability,
     /// Low to high. The device has traffic that its segment forbids; a second, high finding opens
     /// if the firewall lets it through. Resolved when you permit it, or after 30 days without it.
@@ -129,7 +136,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 38] = [
+    pub(super) const ALL: [Self; 39] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -142,6 +149,7 @@ impl Rule {
         Self::DiskSpace,
         Self::DuplicateName,
         Self::EndOfSupport,
+        Self::ForbiddenScan,
         Self::Indicator,
         Self::Mds2,
         Self::NotEnrolled,
@@ -170,7 +178,12 @@ impl Rule {
         Self::ZeekNotice,
     ];
 
-    pub const OF_NMAP: &[Self] = &[Self::RiskyPort, Self::ScanVulnerability, Self::UnusedPort];
+    pub const OF_NMAP: &[Self] = &[
+        Self::ForbiddenScan,
+        Self::RiskyPort,
+        Self::ScanVulnerability,
+        Self::UnusedPort,
+    ];
 
     pub const OF_ZEEK: &[Self] = &[
         Self::ClearTextService,
@@ -205,6 +218,7 @@ impl Rule {
             Self::DiskSpace => "disk-space",
             Self::DuplicateName => "duplicate-name",
             Self::EndOfSupport => "end-of-support",
+            Self::ForbiddenScan => "forbidden-scan",
             Self::Indicator => "indicator",
             Self::Mds2 => "mds2",
             Self::NotEnrolled => "not-enrolled",
@@ -215,7 +229,7 @@ impl Rule {
             Self::RefusedIdentity => "refused-identity",
             Self::Rejected => "rejected",
             Self::RiskyPort => "risky-port",
-            Self::ScanVulnerability => "scan-vulnerability",
+            Self::ScanVulnerability => SCAN_VULNERABILITY,
             Self::SegmentViolation => "segment-violation",
             Self::Silent => "silent",
             Self::SupportEnding => "support-ending",

@@ -122,7 +122,7 @@ pub(super) fn stale(input: &Input<'_>) -> Vec<String> {
             Source::Route => continue,
             Source::Routed | Source::Mirror => DAY_MS,
             Source::Zeek | Source::Suricata => LOG_PAUSE_MAX_MS,
-            Source::Nmap => UNUSED_MS,
+            Source::Nmap | Source::Nessus | Source::Greenbone | Source::Qualys => UNUSED_MS,
         };
         if input.now_ms.saturating_sub(time_ms) > age_max_ms {
             let name = source.as_str();

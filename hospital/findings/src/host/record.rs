@@ -124,8 +124,14 @@ impl Host {
 
     /// The time of its latest scan, or 0.
     pub fn scanned_ms(&self) -> u64 {
-        let scans = self.watched.0.get(&Source::Nmap);
-        scans.map_or(0, |(_, end_ms)| *end_ms)
+        let periods = self.watched.0.iter();
+        let scans = periods.filter(|(source, _)| **source == Source::Nmap || source.is_scanner());
+        scans.map(|(_, (_, end_ms))| *end_ms).max().unwrap_or(0)
+    }
+
+    /// Then it is the device that their reports were matched to, and no later holder of its address.
+    pub fn is_only_of_scanners(&self) -> bool {
+        self.was_seen() && self.sources.iter().all(|source| source.is_scanner())
     }
 
     /// What a segment's check reads.

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use collector_api::scan::Scanner;
 use serde::{Deserialize, Serialize};
 
 use super::alert::Alert;
@@ -20,6 +21,9 @@ pub enum Source {
     Nmap,
     Zeek,
     Suricata,
+    Nessus,
+    Greenbone,
+    Qualys,
 }
 
 impl Source {
@@ -34,6 +38,24 @@ impl Source {
             Self::Nmap => "nmap",
             Self::Zeek => "zeek",
             Self::Suricata => "suricata",
+            Self::Nessus => Scanner::Nessus.as_str(),
+            Self::Greenbone => Scanner::Greenbone.as_str(),
+            Self::Qualys => Scanner::Qualys.as_str(),
+        }
+    }
+
+    /// Whether it is a vulnerability scanner, which nmap is not.
+    pub fn is_scanner(self) -> bool {
+        matches!(self, Self::Nessus | Self::Greenbone | Self::Qualys)
+    }
+}
+
+impl From<Scanner> for Source {
+    fn from(scanner: Scanner) -> Self {
+        match scanner {
+            Scanner::Nessus => Self::Nessus,
+            Scanner::Greenbone => Self::Greenbone,
+            Scanner::Qualys => Self::Qualys,
         }
     }
 }

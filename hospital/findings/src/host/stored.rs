@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use advisories::Indicators;
 use collector_api::v1::HostTraffic;
@@ -12,11 +13,13 @@ use ipnet::IpNet;
 use super::contact::Contact;
 use super::peer::Peer;
 use super::record::Host;
+use crate::scanned::Scans;
 
 /// A copy, so that no report waits for an evaluation.
 #[derive(Default)]
 pub struct StoredHosts {
     pub by_address: BTreeMap<IpAddr, StoredHost>,
+    pub scans: Arc<Scans>,
     by_device: HashMap<String, Vec<IpAddr>>,
     /// For hosts with contacts that are no device: the inventory has no row for a server.
     pub(crate) plain_rows: Vec<Row>,

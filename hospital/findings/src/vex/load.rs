@@ -1,9 +1,11 @@
 //! Reads findings, observations, routes and policies, under the caller's own identity.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use collector_api::finding::{ADVISORY, FindingState, QUESTION};
+use collector_api::scan::SCAN_VULNERABILITY;
+use collector_api::v1::{Finding, Occurrence};
 use collector_api::{CollectorClient, v1};
 use common::decision::DecisionOutcome;
 use common::error::Error;
@@ -43,7 +45,9 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
     ];
     let request = v1::ListFindingsRequest {
         device_id: device.unwrap_or_default().to_owned(),
-        rules: vec![ADVISORY.to_owned(), QUESTION.to_owned()],
+        rules: [ADVISORY, QUESTION, SCAN_VULNERABILITY]
+            .map(str::to_owned)
+            .to_vec(),
         states: states.map(|it| it.to_string()).to_vec(),
         with_occurrences: true,
         refresh: true,
@@ -73,7 +77,7 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
     let subjects = rows.into_iter().filter_map(|row| {
         Some(Subject {
             now_ms: list.now_ms,
-            findings: findings.remove(&row.id)?,
+            findings: of_advisories(findings.remove(&row.id)?)?,
             routes: routes.remove(&row.id).unwrap_or_default(),
             policies: None,
             warnings: Arc::clone(&warnings),
@@ -90,6 +94,21 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
         subjects,
         warnings,
     })
+}
+
+/// Of scanners' findings, only the CVEs that an advisory has too are left: they contradict an answer
+/// "not affected". `None` if no advisory concerns the device.
+fn of_advisories(
+    mut findings: Vec<(Arc<Finding>, Occurrence)>,
+) -> Option<Vec<(Arc<Finding>, Occurrence)>> {
+    let advised = findings.iter().filter(|(it, _)| it.advisory.is_some());
+    let ids = HashSet::<_>::from_iter(advised.flat_map(|(_, on)| on.vulnerability_ids.clone()));
+
+    findings.retain_mut(|(finding, on)| {
+        on.vulnerability_ids.retain(|id| ids.contains(id));
+        finding.advisory.is_some() || !on.vulnerability_ids.is_empty()
+    });
+    (!findings.is_empty()).then_some(findings)
 }
 
 /// Fails where a notice would hide traffic that goes past Ward.

@@ -36,7 +36,7 @@ impl<'a> Statement<'a> {
         let mut all = Vec::<Self>::new();
         let mut positions = HashMap::new();
         for (finding, on) in &subject.findings {
-            let listed = finding.advisory.iter().flat_map(|it| &it.vulnerabilities);
+            let listed = finding.vulnerabilities().iter();
             for vulnerability in listed.filter(|it| on.vulnerability_ids.contains(&it.id)) {
                 // Other ids mean something only within their advisory.
                 let id = &*vulnerability.id;

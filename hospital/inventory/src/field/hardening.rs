@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::macs::normal_macs;
-use super::table::Field;
+use super::table::{Field, SCANNING_ALLOWED, SCANNING_NEVER};
 use crate::day::unambiguous_day;
 
 /// What a maker answers to a question of the MDS2 form.
@@ -91,6 +91,14 @@ pub(crate) fn correction(field: Field, value: &str) -> Option<&'static str> {
     }
     if field == Field::EndOfSupport && !value.is_empty() && unambiguous_day(value).is_none() {
         return Some("write YYYY-MM-DD, or a period such as 12/2027, Q4 2027 or 2027");
+    }
+    let is_scanning = |known: &&str| value.trim().eq_ignore_ascii_case(known);
+    if field == Field::Scanning
+        && !["", SCANNING_NEVER, SCANNING_ALLOWED]
+            .iter()
+            .any(is_scanning)
+    {
+        return Some("write never or allowed");
     }
     let is_answer = value.is_empty() || Mds2Answer::parse(value).is_some();
     (Mds2Answer::FIELDS.contains(&field) && !is_answer).then_some("write yes, no, n/a or see-notes")

@@ -16,6 +16,7 @@ pub use self::document::DeviceDocument;
 pub(crate) use self::hardening::correction;
 pub use self::hardening::{Mds2Answer, is_sensitive, password_max_age};
 pub(crate) use self::macs::macs_in;
+pub(crate) use self::table::SCANNING_ALLOWED;
 pub use self::table::{FIELDS, Field, FieldSpec};
 use crate::day::unambiguous_day;
 use crate::limits::FIELD_BYTES_MAX;
@@ -170,6 +171,8 @@ pub(crate) fn standard_value(field: Field, value: String) -> String {
         Vec::from_iter(names_in(&value)).join(", ")
     } else if field == Field::EndOfSupport {
         unambiguous_day(&value).unwrap_or(value)
+    } else if field == Field::Scanning {
+        value.trim().to_lowercase()
     } else if Mds2Answer::FIELDS.contains(&field) {
         Mds2Answer::parse(&value).map_or(value, |answer| answer.as_str().to_owned())
     } else {

@@ -48,6 +48,7 @@ pub enum Field {
     OtherNames,
     OperatingSystem,
     EndOfSupport,
+    Scanning,
 }
 
 #[derive(Debug)]
@@ -79,12 +80,13 @@ impl Field {
     };
 
     /// Those that can be declared once for all devices of a model.
-    pub const OF_MODEL: [Self; 5] = [
+    pub const OF_MODEL: [Self; 6] = [
         Self::OtherNames,
         Self::OperatingSystem,
         Self::EndOfSupport,
         Self::EncryptionAtRest,
         Self::SecondFactor,
+        Self::Scanning,
     ];
 
     #[must_use]
@@ -298,7 +300,18 @@ pub const FIELDS: &[FieldSpec; Field::COUNT] = &[
         column_names: "passwordmaxage",
         ..TEXT
     },
+    FieldSpec {
+        field: Field::Scanning,
+        label: "Scanning",
+        help: "Whether a vulnerability scanner may scan it; if empty, unless it is critical",
+        values: &[SCANNING_NEVER, SCANNING_ALLOWED],
+        column_names: "scanning",
+        ..TEXT
+    },
 ];
+
+pub(crate) const SCANNING_NEVER: &str = "never";
+pub(crate) const SCANNING_ALLOWED: &str = "allowed";
 
 const ANSWERS: &[&str] = &["yes", "no", "n/a", "see-notes"];
 

@@ -2,7 +2,10 @@
 
 use clap::Args;
 use collector_api::v1::{Host, ListHostsRequest};
+use common::networks::parse_network;
+use common::text::counted;
 use inventory::{Declared, match_declared_macs, observed_macs};
+use ipnet::IpNet;
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
@@ -19,6 +22,9 @@ pub(crate) struct ListArguments {
     /// Only those that are not certainly an enrolled device.
     #[arg(long)]
     unknown: bool,
+    /// Only those in this network; may be repeated.
+    #[arg(long, value_name = "NETWORK", value_parser = parse_network)]
+    network: Vec<IpNet>,
 }
 
 #[derive(Serialize)]
@@ -31,7 +37,11 @@ struct HostList {
 
 pub(super) async fn run(global: &GlobalOptions, arguments: &ListArguments) -> Result<(), Failure> {
     let collector = connect(global).await?;
-    let mut hosts = collector.list_hosts(ListHostsRequest {}).await?.hosts;
+    let request = ListHostsRequest {
+        networks: arguments.network.iter().map(ToString::to_string).collect(),
+        with_scan_results: true,
+    };
+    let mut hosts = collector.list_hosts(request).await?.hosts;
     let observed = collector.list_observed_devices().await?;
     let declared = Declared::load(&crate::client::client(global)?).await?;
     match_declared_macs(&mut hosts, &declared, &observed_macs(&observed));
@@ -62,11 +72,21 @@ impl Output for HostList {
                 host.sources.join(","),
                 time::local(host.last_seen_ms),
                 first_few(peers.collect()),
-                first_few(host.open_ports.clone()),
+                open(host),
                 device(host),
             ]);
         }
         table.text() + &count_line(self.hosts.len(), self.all, "host")
+    }
+}
+
+/// Its open ports, and what scanners have found.
+fn open(host: &Host) -> String {
+    let ports = first_few(host.open_ports.clone());
+    match host.scan_result_count {
+        0 => ports,
+        count if ports.is_empty() => counted(count, "result"),
+        count => format!("{ports}; {}", counted(count, "result")),
     }
 }
 

@@ -178,6 +178,7 @@ fn why(finding: &Finding) -> String {
     );
     match finding.advisory {
         Some(_) => why,
+        None if finding.scanner().is_some() => why,
         None if is_of_support => format!("{why}; found {}", day(finding.since_ms)),
         None => format!("{why}, since {}", day(finding.since_ms)),
     }

@@ -56,7 +56,7 @@ pub(crate) enum FindingVerb {
     History(HistoryArguments),
     /// List every decision that the cluster has, the newest first; needs no collector.
     Decisions(DecisionsArguments),
-    /// Add the findings of nmap, Zeek or Suricata; the same as `ward discovery import`.
+    /// Add the findings of a scanner, nmap, Zeek or Suricata; the same as `ward discovery import`.
     Import(ImportArguments),
     /// List the alarms of unusual volume that a table of traffic would raise; needs no cluster.
     Simulate(SimulateArguments),

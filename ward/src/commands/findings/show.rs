@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use collector_api::finding::{FindingState, QUESTION, UNRATED};
-use collector_api::v1::{ExploitedFamily, Finding, FindingAdvisory, Occurrence};
+use collector_api::v1::{
+    ExploitedFamily, Finding, FindingAdvisory, FindingVulnerability, Occurrence,
+};
 use common::text::counted;
 use findings::{Findings, ModelVersion, plain};
 use inventory::phrases::make;
@@ -29,6 +31,7 @@ impl Output for FindingView {
         let lines = [about(finding), work(finding)].concat();
         let mut text: String = lines.iter().map(line).collect();
         text.extend(finding.advisory.iter().map(vulnerabilities));
+        text += &scanned(&finding.scanned_vulnerabilities);
         text.extend(finding.exploited_family.iter().map(of_family));
         text += &devices(&finding.occurrences);
 
@@ -150,23 +153,46 @@ fn distinct(texts: impl Iterator<Item = String>) -> std::collections::BTreeSet<S
 fn vulnerabilities(advisory: &FindingAdvisory) -> String {
     let mut table = Table::new(&["VULNERABILITY", "EXPLOITED", "EPSS", "CVSS", "TITLE"]);
     for it in &advisory.vulnerabilities {
+        let [id, exploited, epss] = threat_cells(it);
         table.row([
-            it.id.clone(),
-            if it.known_exploited {
-                screen::choose("exploited", "KEV")
-            } else {
-                ""
-            }
-            .to_owned(),
-            it.epss
-                .map(|epss| format!("{:.2} %", epss * 100.0))
-                .unwrap_or_default(),
+            id,
+            exploited,
+            epss,
             it.cvss
                 .map_or(UNRATED.to_owned(), |cvss| format!("{cvss:.1}")),
             shortened(&it.title, 70),
         ]);
     }
     format!("\n{}", table.text())
+}
+
+/// A scanner rates its check, and not each CVE.
+fn scanned(all: &[FindingVulnerability]) -> String {
+    if all.is_empty() {
+        return String::new();
+    }
+
+    let mut table = Table::new(&["VULNERABILITY", "EXPLOITED", "EPSS"]);
+    for vulnerability in all {
+        table.row(threat_cells(vulnerability));
+    }
+    format!("\n{}", table.text())
+}
+
+fn threat_cells(vulnerability: &FindingVulnerability) -> [String; 3] {
+    let exploited = if vulnerability.known_exploited {
+        screen::choose("exploited", "KEV")
+    } else {
+        ""
+    };
+    let epss = vulnerability
+        .epss
+        .map(|epss| format!("{:.2} %", epss * 100.0));
+    [
+        vulnerability.id.clone(),
+        exploited.to_owned(),
+        epss.unwrap_or_default(),
+    ]
 }
 
 fn devices(occurrences: &[Occurrence]) -> String {

@@ -138,7 +138,7 @@ pub async fn minimal_device_list(data_dir: &Path) -> Result<Duration, Error> {
         client.list_devices(),
         client.list_all_routes(None),
         collector.list_observed_devices(),
-        collector.list_hosts(v1::ListHostsRequest {})
+        collector.list_hosts(v1::ListHostsRequest::default())
     )?;
     Ok(begun.elapsed())
 }

@@ -27,7 +27,9 @@ pub fn retests(register: &Register) -> Retests {
             .filter(|occurrence| !occurrence.missing_evidence.is_empty())
         {
             retests.ports.extend(port_of(occurrence));
-            if Rule::of(&entry.finding) == Some(Rule::ScanVulnerability) {
+            if Rule::of(&entry.finding) == Some(Rule::ScanVulnerability)
+                && entry.finding.scanner().is_none()
+            {
                 retests
                     .scripts
                     .insert((entry.finding.subject.clone(), port_of(occurrence)));

@@ -13,10 +13,12 @@ mod hardening;
 mod hosts;
 mod indicator;
 mod model;
+mod scanners;
 mod segments;
 mod support;
 
 use collector_api::alert::AlertKind;
+use collector_api::scan::Scanner;
 use common::status::Status;
 use inventory::Row;
 
@@ -46,6 +48,7 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::EndOfSupport | Rule::SupportEnding | Rule::UnclearSystem => {
             support::has_ended(rule, case, row)
         }
+        Rule::ForbiddenScan => scanners::forbidden_scan(case, row),
         Rule::Indicator => of_indicator(case),
         Rule::Mds2 => hardening::mds2(case, row),
         Rule::OldPassword => hardening::old_password(case, row),
@@ -58,7 +61,10 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         Rule::Plaintext => gateways::plaintext(case, row),
         Rule::Rejected => gateways::rejected(case, row),
         Rule::RiskyPort => hosts::risky_port(case),
-        Rule::ScanVulnerability => hosts::scan_vulnerability(case),
+        Rule::ScanVulnerability => match Scanner::of_subject(case.subject) {
+            Some((scanner, _)) => scanners::result(case, row, scanner),
+            None => hosts::scan_vulnerability(case),
+        },
         Rule::SegmentViolation => segments::violation(case, row),
         Rule::Silent => gateways::silent(case, row),
         Rule::SuricataAlert => hosts::logged_alert(case, AlertKind::Signature, Source::Suricata),

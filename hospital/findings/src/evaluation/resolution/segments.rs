@@ -56,6 +56,14 @@ pub(super) fn violation(case: &Case<'_>, row: &Row) -> Status {
 }
 
 pub(super) fn old_scan(case: &Case<'_>, row: &Row) -> Status {
+    if row.is_excluded_from_scans() {
+        return if case.input.controls.has_device_documents {
+            Status::observed_now("It is on the list of devices that must not be scanned.")
+        } else {
+            Status::unknown("the declarations could not be read")
+        };
+    }
+
     as_member(case, row, |Member { rules, .. }| {
         let scanned_ms = old_scan::scanned_ms(case.input, rules);
         let reason = old_scan::is_current(case.input, rules, scanned_ms)

@@ -12,6 +12,8 @@ use collector_api::v1::{
 use inventory::{Row, Snapshot};
 use ring::digest::{SHA256, digest};
 
+use super::confirmations::Confirmations;
+use super::scanner_result::Reported;
 use crate::decision::Outcome;
 use crate::evaluation::detection::{AdvisoryDetection, Detection, Input, Question};
 use crate::evaluation::product;
@@ -85,12 +87,14 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     for row in input.devices() {
         let assessed = known.entry(Products::of(row));
         let assessed = assessed.or_insert_with_key(|products| assess(input, products));
-        detections.extend(assessed.matches.iter().map(|it| detection(input, row, it)));
+        let reported = LazyCell::new(|| Reported::all(input, row));
+        let own = assessed.matches.iter();
+        detections.extend(own.map(|found| detection(input, row, found, &reported)));
 
         let device = LazyCell::new(|| product::occurrence(row));
         for unrelated in answered.iter().filter(|(it, ..)| !assessed.covers(it)) {
             if affirmation(input, unrelated.1.subject(), &device).is_some() {
-                detections.push(detection(input, row, unrelated));
+                detections.push(detection(input, row, unrelated, &reported));
             }
         }
     }
@@ -275,7 +279,12 @@ fn score(input: &Input<'_>, assessment: &Assessment) -> FindingAdvisory {
     }
 }
 
-fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a> {
+fn detection<'a>(
+    input: &Input<'a>,
+    row: &'a Row,
+    found: &Match,
+    reported: &[Reported<'_>],
+) -> Detection<'a> {
     let (assessment, advisory, Remedy { advice, fixable }, product) = found;
     let has_fix = !fixable.is_empty();
     let ids = advisory.vulnerabilities.iter().map(|listed| &listed.id);
@@ -292,6 +301,7 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         question: None,
         answer: None,
     };
+    let scanned = Confirmations::of(input, row, (assessment, advisory), reported);
     let mut title = String::new();
     let mut why = assessment.reason.clone();
     let mut remedy = if advice.is_empty() { NO_REMEDY } else { advice }.to_owned();
@@ -304,6 +314,8 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         matched.answer = affirmation(input, advisory.subject(), &occurrence);
         if let Some(answer) = &matched.answer {
             why = format!("affected, says {}", answer.author);
+        } else if !scanned.is_empty() {
+            why = "it resembles a product of the advisory".to_owned();
         } else {
             matched.question = Some(question(assessment, product));
             let model = &product.model;
@@ -323,12 +335,13 @@ fn detection<'a>(input: &Input<'a>, row: &'a Row, found: &Match) -> Detection<'a
         subject: advisory.subject().to_owned(),
         title,
         severity: Scores::of(&advisory.vulnerabilities).severity(),
-        why,
-        evidence: None,
+        why: why + &scanned.clause(),
+        evidence: scanned.evidence(),
         remedy,
         since_ms: 0,
         advisory: Some(matched),
         exploited_family: None,
+        scanned: None,
     }
 }
 

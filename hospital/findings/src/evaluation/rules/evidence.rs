@@ -26,6 +26,7 @@ pub(super) fn detection<'a>(
         since_ms: 0,
         advisory: None,
         exploited_family: None,
+        scanned: None,
     }
 }
 

@@ -6,11 +6,13 @@ mod archive_gap;
 mod certificate;
 mod clear_password;
 mod clear_text_service;
+pub(super) mod confirmations;
 mod cut_off;
 mod default_name;
 pub(super) mod disk_space;
 mod duplicate_name;
 pub(super) mod evidence;
+pub(super) mod forbidden_scan;
 mod indicator;
 pub(super) mod mds2;
 pub(super) mod members;
@@ -23,6 +25,7 @@ mod refused_identity;
 mod rejected;
 mod risky_port;
 mod scan_vulnerability;
+pub(super) mod scanner_result;
 pub(super) mod segment_violation;
 mod silent;
 mod support;
@@ -60,6 +63,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::DiskSpace => disk_space::detect(input),
         Rule::DuplicateName => duplicate_name::detect(input),
         Rule::EndOfSupport => support::detect(input, Phase::Ended),
+        Rule::ForbiddenScan => forbidden_scan::detect(input),
         Rule::Indicator => indicator::detect(input),
         Rule::Mds2 => mds2::detect(input),
         Rule::NotEnrolled => not_enrolled::detect(input),

@@ -21,7 +21,8 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         }
     }
 
-    let overdue = members.iter().filter_map(|&Member { row, rules, .. }| {
+    let due = members.iter().filter(|it| !it.row.is_excluded_from_scans());
+    let overdue = due.filter_map(|&Member { row, rules, .. }| {
         let name = &rules.name;
         let scanned_ms = scans.get(name.as_str()).copied().unwrap_or(0);
         let why = match scanned_ms {
@@ -37,7 +38,7 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     overdue.collect()
 }
 
-/// When nmap last reached any host of a segment, or 0.
+/// When a scan last reached any host of a segment, or 0.
 pub(in crate::evaluation) fn scanned_ms(input: &Input<'_>, rules: &Rules) -> u64 {
     let hosts = input.hosts.within(&rules.networks);
     let scans = hosts.map(|(_, stored)| stored.host.scanned_ms());
@@ -49,5 +50,5 @@ pub(in crate::evaluation) fn is_current(input: &Input<'_>, rules: &Rules, scanne
 }
 
 const TITLE: &str = "a segment's scan is overdue";
-const REMEDY: &str = "Scan its devices with nmap as far as the vendors permit, and send the XML \
-    with `ward discovery import`. `ward segment edit --scan-every` sets the period.";
+const REMEDY: &str = "Scan its devices, without those of `ward discovery exclusions`, and send the \
+    report with `ward discovery import`. `ward segment edit --scan-every` sets the period.";

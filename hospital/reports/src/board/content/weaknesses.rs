@@ -1,5 +1,6 @@
 //! The worst open findings in plain language, and the state of patches.
 
+use collector_api::scan::SCAN_VULNERABILITY;
 use common::text::series;
 use findings::{Rating, Severity, plain};
 
@@ -111,8 +112,12 @@ fn describe(it: &Weakness) -> String {
 pub(super) fn plain_title(it: &Weakness) -> String {
     // Only the title tells one outdated system from another.
     let of_rule = plain::of_rule(&it.rule).filter(|_| it.exploitation.is_empty());
-    let text = of_rule.unwrap_or(&*it.title);
-    sentence(&excerpt(text, TEXT_CHARS_MAX))
+    let text = match of_rule {
+        Some(clause) if it.rule == SCAN_VULNERABILITY => format!("{clause}: {}", it.title),
+        Some(clause) => clause.to_owned(),
+        None => it.title.clone(),
+    };
+    sentence(&excerpt(&text, TEXT_CHARS_MAX))
 }
 
 pub(super) fn reference(it: &Weakness) -> String {

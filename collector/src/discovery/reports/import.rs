@@ -1,0 +1,303 @@
+//! Adds one report to the stored scans, and accounts for each of its hosts.
+
+use std::collections::{BTreeSet, HashSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use collector_api::limits::SCAN_RESULTS_MAX;
+use collector_api::v1::{
+    ImportAccount, ImportRows, ImportScanReportRequest, ImportSightingsResponse, ReportedHost,
+    ScanSummary, TakenHost, UnconfirmedResults,
+};
+use common::error::Error;
+use common::networks::parse_network;
+use common::text::counted;
+use findings::host::{Host, Sighting};
+use findings::scanned::{Comparison, Coverage, ScannedHost, Scans};
+use inventory::Declared;
+
+use super::holders::Holders;
+use super::owners;
+use super::validate::{self, Report};
+use crate::discovery::account::{REFUSED, SKIPPED};
+use crate::discovery::formats::is_hostname;
+use crate::limits::ADDRESS_MATCH_MS;
+use crate::model::{Changes, Observations};
+
+struct Import<'a> {
+    observations: &'a Observations,
+    holders: Holders<'a>,
+    coverage: Coverage<'a>,
+    /// All of the report.
+    addresses: HashSet<IpAddr>,
+    scans: Scans,
+    changes: Changes,
+    summary: ScanSummary,
+    comparison: Comparison,
+    new_hosts: u64,
+    warnings: BTreeSet<String>,
+}
+
+/// The answer lacks the findings.
+pub(crate) fn import(
+    request: &ImportScanReportRequest,
+    observations: &Observations,
+    declared: &Declared,
+    now_ms: u64,
+) -> Result<(Changes, ImportSightingsResponse), Error> {
+    let report = Report::new(request, now_ms)?;
+    let networks = request.networks.iter().map(|text| parse_network(text));
+    let networks: Vec<_> = networks.collect::<Result<_, _>>()?;
+    let is_requested =
+        |address| networks.is_empty() || networks.iter().any(|it| it.contains(&address));
+
+    let scans = owners::follow(observations, declared, now_ms);
+    let declared_addresses = Arc::clone(&scans.declared);
+    let addresses = request
+        .hosts
+        .iter()
+        .filter_map(|it| it.address.parse().ok());
+    let mut import = Import {
+        observations,
+        holders: Holders::new(declared, &declared_addresses, observations, now_ms),
+        coverage: Coverage::of(request),
+        addresses: addresses.collect(),
+        scans,
+        changes: Changes::to(observations),
+        summary: ScanSummary::default(),
+        comparison: Comparison::default(),
+        new_hosts: 0,
+        warnings: BTreeSet::new(),
+    };
+
+    let mut omitted = Vec::new();
+    for host in &request.hosts {
+        let taken = match report.record(host) {
+            Ok(record) if is_requested(record.address) => import.add(record, host),
+            Ok(_) => Err((SKIPPED, "it is outside of --network")),
+            Err(reason) => Err((REFUSED, reason)),
+        };
+        omitted.extend(taken.err().map(|omission| omitted_row(host, omission)));
+    }
+
+    import.add_checks(&report);
+    import.limit()?;
+    Ok(import.finish(&report, omitted))
+}
+
+impl Import<'_> {
+    /// # Errors
+    /// The outcome and the reason, if the host is not taken.
+    fn add(
+        &mut self,
+        mut scan: ScannedHost,
+        reported: &ReportedHost,
+    ) -> Result<(), (&'static str, &'static str)> {
+        let reason;
+        (scan.owner, reason) = self.holders.find(&scan);
+        let unknown = (String::new(), scan.scanner, scan.address);
+        let stored = self.scans.hosts.get(&unknown);
+        let has_later = stored.is_some_and(|stored| stored.scanned_ms > scan.scanned_ms);
+        if has_later && scan.owner.is_none() {
+            return Err((SKIPPED, "it is no device, and a later scan of it is stored"));
+        }
+
+        let results = reported.results.iter().filter(|it| !it.is_fixed).count() as u64;
+        self.summary.results += results;
+        self.summary.informational += reported.informational;
+        self.summary.hosts.push(TakenHost {
+            address: scan.address.to_string(),
+            device_id: scan.key().0,
+            reason: reason.to_owned(),
+            results,
+            is_excluded: false,
+        });
+        self.add_sighting(&scan, reported);
+
+        // Any computer may have had the address of an unknown host, so only its last scan is stored.
+        let former = if has_later {
+            None
+        } else {
+            self.scans.remove(&unknown)
+        };
+        if scan.owner.is_some() {
+            self.add_to_device(scan, reported);
+        } else {
+            if let Some(part) =
+                former.filter(|it| it.scanned_ms == scan.scanned_ms && it.macs == scan.macs)
+            {
+                scan.merge(part);
+            }
+            self.scans.insert(scan);
+        }
+        Ok(())
+    }
+
+    fn add_to_device(&mut self, scan: ScannedHost, reported: &ReportedHost) {
+        let is_same_interface = |stored: &&Arc<ScannedHost>| {
+            let is_other = self.addresses.contains(&stored.address)
+                || self.holders.is_other_interface(stored, &scan);
+            stored.scanner == scan.scanner && (stored.address == scan.address || !is_other)
+        };
+        let stored = self.scans.of(&scan.key().0).filter(is_same_interface);
+        let keys = Vec::from_iter(stored.map(|stored| stored.key()));
+
+        let stored = keys.iter().filter_map(|key| self.scans.remove(key));
+        let stored = stored.reduce(|mut all, other| {
+            all.merge(other);
+            all
+        });
+        let Some(mut record) = stored else {
+            return self.scans.insert(scan);
+        };
+
+        if (1..record.scanned_ms).contains(&scan.scanned_ms) {
+            self.warnings.insert(OLDER.to_owned());
+        }
+        record.compare((&scan, reported), &self.coverage, &mut self.comparison);
+        record.merge(scan);
+
+        // Its former address would be listed as an unknown host.
+        for (.., address) in keys.iter().filter(|key| key.2 != record.address) {
+            let host = self.observations.hosts.get(address);
+            if host.is_some_and(Host::is_only_of_scanners) && !self.addresses.contains(address) {
+                self.changes.removed_hosts.push(*address);
+            }
+        }
+        self.scans.insert(record);
+    }
+
+    /// Makes the host one of those that are listed, and notes that its network was scanned.
+    fn add_sighting(&mut self, scan: &ScannedHost, reported: &ReportedHost) {
+        let time_ms = match scan.scanned_ms {
+            0 => scan.stored_ms,
+            scanned_ms => scanned_ms,
+        };
+        let mac = match &scan.macs[..] {
+            [only] => Some(only.clone()),
+            _ => None,
+        };
+        let sighting = Sighting {
+            mac: mac.clone(),
+            hostname: Some(reported.hostname.clone()).filter(|name| is_hostname(name)),
+            ..Sighting::new(scan.scanner.into(), scan.address, time_ms)
+        };
+        let mut seen = Host::sighted(sighting, scan.stored_ms);
+        if !reported.is_reached || scan.scanned_ms == 0 {
+            seen.watched.0.clear();
+        }
+
+        // An old report says nothing about who has the address now.
+        let stored = self
+            .observations
+            .hosts
+            .get(&scan.address)
+            .filter(|it| it.was_seen());
+        self.new_hosts += u64::from(stored.is_none());
+        let is_old = stored.is_some_and(|it| it.last_seen_ms > scan.scanned_ms + ADDRESS_MATCH_MS);
+        if is_old {
+            seen = Host {
+                watched: seen.watched,
+                ..Host::default()
+            };
+        }
+        self.changes.add_host(self.observations, scan.address, seen);
+
+        if let Some(host) = self.changes.hosts.get_mut(&scan.address)
+            && host.is_only_of_scanners()
+            && host.last_seen_ms == time_ms
+        {
+            host.mac = mac;
+        }
+    }
+
+    /// A later scan may know more CVEs of a check. A report may also lack their column.
+    fn add_checks(&mut self, report: &Report<'_>) {
+        let times = report.request.hosts.iter().map(|host| host.time_ms);
+        let scanned_ms = times.max().unwrap_or(0).min(report.now_ms);
+
+        for check in &report.request.checks {
+            let mut new = validate::check(check, scanned_ms);
+            let stored = self.scans.checks.entry(report.scanner.subject(&check.id));
+            let stored = stored.or_default();
+            if new.cves.is_empty() {
+                new.cves.clone_from(&stored.cves);
+            }
+            if new.scanned_ms >= stored.scanned_ms {
+                *stored = Arc::new(new);
+            }
+        }
+    }
+
+    fn limit(&mut self) -> Result<(), Error> {
+        let deleted = self.scans.limit().ok_or_else(|| {
+            Error::invalid(format!(
+                "nothing was stored: the devices would have more than {SCAN_RESULTS_MAX} results; \
+                 import fewer networks with --network"
+            ))
+        })?;
+        if deleted > 0 {
+            let hosts = counted(deleted as u64, "unknown host");
+            let warning = format!("the results of {hosts} were deleted, since too many are stored");
+            self.warnings.insert(warning);
+        }
+
+        self.scans.remove_unused_checks();
+        Ok(())
+    }
+
+    fn finish(
+        mut self,
+        report: &Report<'_>,
+        omitted: Vec<ImportRows>,
+    ) -> (Changes, ImportSightingsResponse) {
+        let refused = omitted.iter().filter(|row| row.outcome == REFUSED).count() as u64;
+        let taken = self.summary.hosts.len() as u64;
+        let account = ImportAccount {
+            read: report.request.hosts.len() as u64,
+            taken,
+            skipped: omitted.len() as u64 - refused,
+            refused,
+            rows: omitted,
+            assumed: None,
+        };
+
+        let unconfirmed = self.comparison.unconfirmed.into_iter();
+        let unconfirmed = unconfirmed.map(|(gap, count)| UnconfirmedResults {
+            reason: gap.reason().to_owned(),
+            count,
+        });
+        let response = ImportSightingsResponse {
+            format: report.scanner.to_string(),
+            hosts: taken,
+            new_hosts: self.new_hosts,
+            unreadable: refused,
+            warnings: self.warnings.into_iter().collect(),
+            account: Some(account),
+            scan: Some(ScanSummary {
+                ended: self.comparison.ended,
+                unconfirmed: unconfirmed.collect(),
+                ..self.summary
+            }),
+            ..ImportSightingsResponse::default()
+        };
+
+        self.changes.replace_scans(self.observations, self.scans);
+        (self.changes, response)
+    }
+}
+
+fn omitted_row(host: &ReportedHost, (outcome, reason): (&str, &str)) -> ImportRows {
+    let address = host.address.parse::<IpAddr>();
+    ImportRows {
+        line: host.line,
+        outcome: outcome.to_owned(),
+        reason: reason.to_owned(),
+        last_line: host.line,
+        count: 1,
+        host: address.map(|it| it.to_string()).unwrap_or_default(),
+    }
+}
+
+const OLDER: &str = "a later scan of some devices is stored: import that again, so that it \
+    resolves what has ended between the two";
