@@ -82,7 +82,7 @@ pub(crate) const ALARM_RETENTION_MS: u64 = 14 * DAY_MS;
 /// What a device does in this time after it was first seen or enrolled is usual for it.
 pub(crate) const LEARNING_MS: u64 = 7 * DAY_MS;
 pub(crate) const FACT_NAMES_MAX: usize = 32;
-pub(crate) const FACT_VALUES_MAX: usize = 8;
+pub(crate) const FACT_VALUES_MAX: usize = collector_api::limits::FORMER_ADDRESSES_MAX + 1;
 pub(crate) const CERTIFICATES_PER_USAGE_MAX: usize = 4;
 pub(crate) const FORMER_EDGES_MAX: usize = 4;
 /// Other devices that an event or a summary names.

@@ -104,6 +104,7 @@ impl<'a> Summaries<'a> {
             last_seen_ms: device.last_seen_ms,
             gateway: device.gateway.clone(),
             address: text(fact::ADDRESS),
+            former_addresses: self.former_addresses(device),
             mac: text(fact::MAC),
             hardware_vendor: vendors.next().unwrap_or_default().to_owned(),
             names: names.map(|it| it.value.clone()).collect(),
@@ -138,6 +139,16 @@ impl<'a> Summaries<'a> {
                 0
             },
         }
+    }
+
+    fn former_addresses(&self, device: &Device) -> Vec<String> {
+        let former = device
+            .facts
+            .iter()
+            .filter(|it| it.name == fact::ADDRESS)
+            .skip(1);
+        let recent = former.filter(|it| self.now_ms.saturating_sub(it.last_seen_ms) < UNUSED_MS);
+        recent.map(|it| it.value.clone()).collect()
     }
 
     fn conversation(&self, device_id: &str, stored: &Conversation) -> v1::Conversation {

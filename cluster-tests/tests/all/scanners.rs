@@ -100,7 +100,7 @@ fn a_report_gives_findings_that_outlast_a_restart_and_end_with_a_later_one() {
     assert_eq!(status, 0, "{printed}");
     for line in [
         "nessus: 3 hosts, 3 new; 2 findings on 2 devices; entries that match no device: 1 of 3\n",
-        "Results: 2 on devices, 1 on unknown hosts, 3 informational.\n",
+        "Results: 2 on devices, 1 on unknown hosts, 3 informational or fixed.\n",
         "Scanned, although it must not be: vent-1.\n",
         "Unknown 10.7.0.99: no device has its IP or MAC address\n",
     ] {
@@ -175,8 +175,11 @@ fn nmap_sends_no_packet_to_an_excluded_device_and_a_failed_export_removes_none()
     assert_eq!(has_packets(), [true, false, false]);
     let careless = network.shell("scanner", scan);
     assert_eq!(has_packets(), [true; 3]);
-    import(&stack, str::from_utf8(&careless).unwrap());
-    assert_eq!(findings(&stack), ["forbidden-scan vent-1"]);
+    assert_eq!(import(&stack, str::from_utf8(&careless).unwrap()).0, 0);
+    assert_eq!(
+        findings(&stack),
+        ["forbidden-scan vent-1", "forbidden-scan pump-1"]
+    );
 
     run(&stack, "device enroll vent-3 --criticality life-support");
     run(&stack, "device edit ct-1 --scanning never");

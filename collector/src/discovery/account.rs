@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use collector_api::outcome::{REFUSED, SKIPPED};
 use collector_api::v1::{ImportAccount, ImportAssumptions, ImportRows, ImportSightingsResponse};
 use common::released_text::discovery::row_warning;
 
@@ -98,6 +99,3 @@ impl Account {
         }
     }
 }
-
-pub(super) const SKIPPED: &str = "skipped";
-pub(super) const REFUSED: &str = "refused";

@@ -221,9 +221,9 @@ impl Import {
     }
 
     /// Returns its address, unless there are too many hosts. A device is never one too many.
-    fn add(&mut self, mut sighting: Sighting, known: &Known, now_ms: u64) -> Option<IpAddr> {
+    fn add(&mut self, sighting: Sighting, known: &Known, now_ms: u64) -> Option<IpAddr> {
         let address = sighting.address;
-        let scan = sighting.scan.take();
+        let scan = sighting.scan.clone();
         let fits = self.hosts.len() < HOSTS_MAX
             || self.hosts.contains_key(&address)
             || known.addresses.contains(&address);

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use collector_api::fact;
 use findings::host::Host;
-use findings::scanned::{ScannedHost, Scans};
+use findings::host::scanned::{ScannedHost, Scans};
 
 use super::reports;
 use crate::cluster::view::ClusterView;
@@ -147,11 +147,16 @@ impl<'a> Matcher<'a> {
             return unknown("no device had its IP or MAC address at the time of its scan");
         };
 
-        let reason = "it had its IP or MAC address at the time of its scan";
-        Match {
-            device: Some((&owner.id, Confidence::Certain)),
-            evidence: format!("this is {}: {reason}", owner.id),
-            reason: reason.to_owned(),
+        // Orders and segments act on the addresses of a device's hosts.
+        let id = &*owner.id;
+        let holders = [&self.by_address, &self.by_route].map(|devices| devices.get(&address));
+        let holders = Vec::from_iter(holders.into_iter().flatten().flatten());
+        if holders.is_empty() || holders.iter().any(|holder| holder.device_id == id) {
+            let reason = "it had its IP or MAC address at the time of its scan";
+            Match::of(id, Confidence::Certain, reason.to_owned())
+        } else {
+            let reason = "it was at the time of its scan, but another device now has the address";
+            Match::of(id, Confidence::Possible, reason.to_owned())
         }
     }
 
@@ -199,13 +204,17 @@ impl<'a> Matcher<'a> {
             ([], []) => return unknown("no enrolled device has its IP or MAC address"),
             _ => return unknown("several enrolled devices have its IP or MAC address"),
         };
-        let id = device.device_id;
-        let verb = if confidence == Certain {
-            "is"
-        } else {
-            "may be"
+        Match::of(device.device_id, confidence, reason)
+    }
+}
+
+impl<'a> Match<'a> {
+    fn of(id: &'a str, confidence: Confidence, reason: String) -> Self {
+        let verb = match confidence {
+            Confidence::Certain => "is",
+            Confidence::Possible => "may be",
         };
-        Match {
+        Self {
             device: Some((id, confidence)),
             evidence: format!("this {verb} {id}: {reason}"),
             reason,

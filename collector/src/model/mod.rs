@@ -26,7 +26,7 @@ pub(crate) use feed::{
     Validators,
 };
 use findings::host::Host;
-use findings::scanned::Scans;
+use findings::host::scanned::Scans;
 pub(crate) use reporter::{Assignment, FormerEdge, Log, RecordKey, Reporter};
 pub(crate) use unique_facts::UniqueFacts;
 

@@ -70,7 +70,8 @@ impl Audited for v1::ImportSightingsRequest {
 
 impl Audited for v1::ImportScanReportRequest {
     fn describe(&self) -> Vec<String> {
-        let (scanner, hosts) = (cut(&self.scanner), self.hosts.len());
+        let scanner = cut(&self.scanner);
+        let hosts = self.hosts.len();
         let sha256 = sha256(&self.encode_to_vec());
         vec![format!(
             "import scanner={scanner} hosts={hosts} sha256={sha256}"

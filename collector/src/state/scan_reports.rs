@@ -105,20 +105,31 @@ impl Collector {
                 .or_default()
                 .push(host);
         }
-        let unmatched_entries = by_device.remove("").map_or(0, |all| all.len() as u64);
+        let unknown = by_device.remove("").unwrap_or_default().into_iter();
+        let mut unknown =
+            HashMap::<_, _>::from_iter(unknown.map(|host| (host.address.clone(), host)));
+        let unmatched_entries = unknown.len() as u64;
 
-        let (mut findings, mut devices) = (HashSet::new(), HashSet::new());
+        let mut findings = HashSet::new();
+        let mut devices = HashSet::new();
         for (number, entry) in &register.entries {
             let is_forbidden = entry.finding.rule == Rule::ForbiddenScan.as_str();
             for (id, on) in &entry.occurrences {
                 let is_current = on.is(FindingState::Open) || on.is(FindingState::Accepted);
-                let Some(hosts) = by_device.get_mut(id).filter(|_| is_current) else {
+                if !is_current {
                     continue;
-                };
-                if is_forbidden {
-                    hosts.iter_mut().for_each(|host| host.is_excluded = true);
                 }
-                if is_forbidden || is_of_scanner(on) {
+
+                let address = on.evidence.as_ref().map_or("", |it| &it.scanned_address);
+                let own = by_device.get_mut(id).into_iter().flatten();
+                let mut scanned = own.chain(unknown.get_mut(address));
+                let scanned = scanned.find(|host| is_forbidden && host.address == address);
+                let is_excluded = scanned.is_some();
+                if let Some(host) = scanned {
+                    host.is_excluded = true;
+                }
+
+                if is_excluded || (by_device.contains_key(id) && is_of_scanner(on)) {
                     findings.insert(number);
                     devices.insert(id);
                 }
@@ -133,8 +144,8 @@ impl Collector {
         });
         if let count @ 1.. = register.dropped {
             response.warnings.push(format!(
-                "the results are stored, but the {count} least severe findings on devices are not \
-                 listed, since there are too many"
+                "the results are stored, but {count} findings on devices are not listed, since \
+                 there are too many"
             ));
         }
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use findings::scanned::{DeclaredAddress, ScannedHost, Scans};
+use findings::host::scanned::{DeclaredAddress, ScannedHost, Scans};
 use rusqlite::{Transaction, params};
 
 use super::sql::{address, from_json, int, json, uint};

@@ -52,12 +52,19 @@ fn cells(finding: &Finding, on: &Occurrence, asset_number: &str) -> [(&'static s
             "advisory",
             advisory.map(|it| it.id.clone()).unwrap_or_default(),
         ),
-        ("vulnerabilities", on.vulnerability_ids.join(" ")),
+        ("vulnerabilities", vulnerability_ids(finding, on)),
         ("why", on.why.clone()),
         ("what_to_do", finding.remedy_on(on).to_owned()),
         ("accepted_until", time(decision.until_ms)),
         ("decision_reason", decision.reason),
     ]
+}
+
+fn vulnerability_ids(finding: &Finding, on: &Occurrence) -> String {
+    if finding.scanner().is_none() {
+        return on.vulnerability_ids.join(" ");
+    }
+    Vec::from_iter(finding.vulnerabilities_on(on).map(|it| &*it.id)).join(" ")
 }
 
 fn one_line(text: &str) -> String {

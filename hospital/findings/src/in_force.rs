@@ -1,5 +1,6 @@
 //! Finds the decision that applies to a finding on a device.
 
+use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 
 use collector_api::finding::{ADVISORY, FindingState, QUESTION};
@@ -220,8 +221,8 @@ impl Decisions {
             // A further vulnerability changes the digest to which "another product" is bound.
             Outcome::Affected | Outcome::AnotherProduct => true,
             Outcome::Accepted | Outcome::NotAffected => {
-                let mut current_ids = on.vulnerability_ids.iter();
-                current_ids.all(|id| decision.vulnerabilities.contains(id))
+                let named = LazyCell::new(|| HashSet::<_>::from_iter(&decision.vulnerabilities));
+                on.vulnerability_ids.iter().all(|id| named.contains(id))
             }
         }
     }

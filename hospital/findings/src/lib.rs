@@ -37,7 +37,6 @@ mod in_force;
 pub mod limits;
 pub mod patch;
 pub mod plain;
-pub mod scanned;
 mod severity;
 pub mod standing;
 pub mod support;

@@ -18,7 +18,10 @@ pub(crate) const RESOLVED_RETENTION_MS: u64 = 366 * DAY_MS;
 pub const OCCURRENCES_MAX: usize = 200_000;
 
 /// Of these, so many stay free of scanners' results, so that a large report hides no alarm.
-pub(crate) const OCCURRENCES_RESERVED: usize = 50_000;
+pub(crate) const OCCURRENCES_RESERVED: usize = 40_000;
+
+/// So many more stay free of their low and medium results.
+pub(crate) const OCCURRENCES_SEVERE: usize = 20_000;
 
 /// The registered ports of DICOM and HL7.
 pub(crate) const MEDICAL_PORTS: [u16; 5] = [104, 2575, 2761, 2762, 11112];

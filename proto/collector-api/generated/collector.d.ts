@@ -127,6 +127,8 @@ declare namespace collector {
     client_address: string;
     unconfirmed_end_of_support: string;
     scanner_checks: string[];
+    scanner_severity: string;
+    scanned_address: string;
   }
   interface ExploitedFamily {
     name: string;
@@ -426,6 +428,7 @@ declare namespace collector {
     first_equipment: Equipment | null;
     former_fingerprints: FormerFingerprint[];
     alarms: Alarm[];
+    former_addresses: string[];
   }
   interface ObservedFact {
     name: string;

@@ -1218,7 +1218,7 @@ pub struct TakenHost {
     /// Its results, without informational ones.
     #[prost(uint64, tag = "4")]
     pub results: u64,
-    /// Whether its device must not be scanned, and was.
+    /// Whether it must not be scanned, as a device or as an address in the pool of one.
     #[prost(bool, tag = "5")]
     pub is_excluded: bool,
 }
@@ -2681,6 +2681,9 @@ pub struct ObservedDevice {
     /// for each rule, severity and day.
     #[prost(message, repeated, tag = "33")]
     pub alarms: ::prost::alloc::vec::Vec<Alarm>,
+    /// The other addresses that it had in the last 30 days, the latest first; at most 7.
+    #[prost(string, repeated, tag = "34")]
+    pub former_addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Behaviour of a device that may be an intrusion. It cuts no traffic.
 #[derive(serde::Serialize)]
@@ -4125,7 +4128,8 @@ pub struct Occurrence {
     /// The advisory's product entry that decided, or empty.
     #[prost(string, tag = "12")]
     pub entry: ::prost::alloc::string::String,
-    /// The vulnerabilities of the advisory or the scanner's check that concern this device.
+    /// The vulnerabilities of the advisory or the scanner's check that concern this device. Empty
+    /// if they are all of a check, which may be thousands.
     #[prost(string, repeated, tag = "13")]
     pub vulnerability_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// The acceptance or answer in force.
@@ -4235,6 +4239,13 @@ pub struct Evidence {
     /// The checks of scanners that report it, such as `nessus:97833`; also with an advisory.
     #[prost(string, repeated, tag = "13")]
     pub scanner_checks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// With an advisory: the highest severity of those checks that are no findings of their own. The
+    /// finding is rated no lower.
+    #[prost(string, tag = "14")]
+    pub scanner_severity: ::prost::alloc::string::String,
+    /// With `forbidden-scan`: the IP address that was scanned.
+    #[prost(string, tag = "15")]
+    pub scanned_address: ::prost::alloc::string::String,
 }
 /// A decision as it applies to one device.
 #[derive(serde::Serialize)]

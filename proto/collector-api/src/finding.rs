@@ -107,6 +107,16 @@ impl Finding {
         }
     }
 
+    /// Those that concern one of its devices.
+    pub fn vulnerabilities_on(
+        &self,
+        on: &Occurrence,
+    ) -> impl Iterator<Item = &FindingVulnerability> {
+        let (all, ids) = (self.vulnerabilities(), &on.vulnerability_ids);
+        let has_all = ids.is_empty();
+        all.iter().filter(move |it| has_all || ids.contains(&it.id))
+    }
+
     /// What to do on one of its devices. An advisory may have another fix for each product.
     #[must_use]
     pub fn remedy_on<'a>(&'a self, occurrence: &'a Occurrence) -> &'a str {

@@ -31,6 +31,7 @@ mod evidence;
 pub mod fact;
 pub mod finding;
 pub mod limits;
+pub mod outcome;
 pub mod password;
 mod program;
 pub mod refusal;

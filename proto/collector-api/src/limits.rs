@@ -47,3 +47,6 @@ pub const CHECK_SOLUTION_CHARS_MAX: usize = 400;
 
 /// The MAC addresses of one scanned host.
 pub const HOST_MACS_MAX: usize = 32;
+
+/// The addresses that are known of a device besides its latest one.
+pub const FORMER_ADDRESSES_MAX: usize = 7;

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use collector_api::CollectorClient;
 use collector_api::limits::IMPORT_BYTES_MAX;
+use collector_api::outcome::REFUSED;
 use collector_api::v1::{
     ImportAccount, ImportRows, ImportSightingsRequest, ImportSightingsResponse,
 };
@@ -16,7 +17,7 @@ use ipnet::IpNet;
 use scanners::limits::{HEAD_BYTES, REPORT_BYTES_MAX};
 
 use super::parts::{LINE_BYTES_MAX, Parts};
-use super::summary::{REFUSED, Summary, counts};
+use super::summary::{Summary, counts};
 use super::{destination, follow, report};
 use crate::arguments::GlobalOptions;
 use crate::client::call_kms;

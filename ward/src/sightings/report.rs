@@ -2,6 +2,7 @@
 //! gigabytes, and the output of its checks has passwords.
 
 use collector_api::CollectorClient;
+use collector_api::outcome::REFUSED;
 use collector_api::v1::{
     ImportAccount, ImportAssumptions, ImportScanReportRequest, ImportSightingsResponse,
 };
@@ -9,7 +10,6 @@ use common::local_time::LOCAL_ZONE;
 use scanners::report::{Clock, Format};
 
 use super::parts::Parts;
-use super::summary::REFUSED;
 use crate::error::{Failure, Reason};
 use crate::time::{Period, TypedTime};
 
@@ -73,12 +73,12 @@ impl Report {
     }
 }
 
-/// Fails unless all hosts were taken or skipped: a scan is not repeated within minutes, as a log is.
+/// Fails also if only a part was refused, since the next report may be a month away.
 pub(super) fn check_taken(answer: &ImportSightingsResponse) -> Result<(), Failure> {
     let problem = match answer.account.clone().unwrap_or_default() {
         ImportAccount { read: 0, .. } => "the report has no host: check the scan and its filter",
-        ImportAccount { refused: 0, .. } => return Ok(()),
         ImportAccount { taken: 0, .. } => "no host was taken",
+        ImportAccount { refused: 0, .. } => return Ok(()),
         ImportAccount { .. } => {
             "a part of the report was refused; the hosts that were taken are stored"
         }

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use collector_api::outcome::REFUSED;
 use collector_api::v1::{ImportRows, ScanSummary};
 use common::text::{counted, first_of, grouped};
 
-use super::summary::REFUSED;
 use sys::terminal::visible_value;
 
 /// What became of the results, and which hosts are no device.
 pub(super) fn results(scan: &ScanSummary) -> Vec<String> {
     let devices = scan.hosts.iter().filter(|host| !host.device_id.is_empty());
-    let on_devices: u64 = devices.clone().map(|host| host.results).sum();
+    let on_devices: u64 = devices.map(|host| host.results).sum();
     let mut lines = vec![format!(
-        "Results: {} on devices, {} on unknown hosts, {} informational.",
+        "Results: {} on devices, {} on unknown hosts, {} informational or fixed.",
         grouped(on_devices),
         grouped(scan.results - on_devices),
         grouped(scan.informational)
@@ -30,8 +30,12 @@ pub(super) fn results(scan: &ScanSummary) -> Vec<String> {
         ));
     }
 
-    let excluded = devices.filter(|host| host.is_excluded);
-    let excluded = Vec::from_iter(BTreeSet::from_iter(excluded.map(|host| &host.device_id)));
+    let excluded = scan.hosts.iter().filter(|host| host.is_excluded);
+    let excluded = excluded.map(|host| match &*host.device_id {
+        "" => &*host.address,
+        id => id,
+    });
+    let excluded = Vec::from_iter(BTreeSet::from_iter(excluded));
     if !excluded.is_empty() {
         let ids = first_of(&excluded, NAMES_SHOWN);
         lines.push(format!("Scanned, although it must not be: {ids}."));

@@ -1,5 +1,6 @@
 //! What `ward discovery import` prints of a file, or of one part of a long log.
 
+use collector_api::outcome::REFUSED;
 use collector_api::v1::{ImportAccount, ImportRows, ImportSightingsResponse};
 use common::text::{counted, first_of, grouped};
 use serde::Serialize;
@@ -123,5 +124,4 @@ fn line_range(run: &[&ImportRows]) -> String {
     }
 }
 
-pub(crate) const REFUSED: &str = "refused";
 const RANGES_SHOWN: usize = 50;

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use collector_api::outcome::REFUSED;
 use collector_api::v1::{ImportAccount, ImportSightingsResponse};
 use common::text::{grouped, size};
 use serde::Serialize;
 
-use super::summary::{REFUSED, counts, general_warnings};
+use super::summary::{counts, general_warnings};
 use crate::output::Output;
 
 /// The rows of a log since the start of the command.

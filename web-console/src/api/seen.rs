@@ -21,7 +21,11 @@ pub(super) fn of_device(finding: &Finding, on: &Occurrence) -> String {
         &on.match_digest,
         &on.products,
     );
-    let all = json!([about, device, product, decided]);
+    let cves_of_check = on
+        .vulnerability_ids
+        .is_empty()
+        .then_some(finding.scanned_vulnerabilities.len());
+    let all = json!([about, device, product, decided, cves_of_check]);
     encode(&all.to_string())
 }
 

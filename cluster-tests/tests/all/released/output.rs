@@ -82,11 +82,26 @@ pub(super) fn assert_stored(home: &Path, work: &Path, name: &str) {
         let mut lost = Vec::new();
         wait::within(wait::DEADLINE, || {
             lost = block.missing_from(&run(home, work, command, &[]));
+            lost.retain(|field| !EVALUATED_OTHERWISE.contains(&[name, command, field]));
             lost.is_empty().then_some(())
         });
         assert!(lost.is_empty(), "{name}: `{command}` lost {lost:#?}");
     }
 }
+
+/// Both are of `old-scan`, which is now resolved on critical devices (ADR 0123).
+const EVALUATED_OTHERWISE: [[&str; 3]; 2] = [
+    [
+        "66aa8d31/stored.txt",
+        "finding list --all",
+        "[].open_devices = 4",
+    ],
+    [
+        "66aa8d31/stored.txt",
+        "finding list --all",
+        "[].open_life_support_devices = 2",
+    ],
+];
 
 /// A command or request of a released file, and what the release showed for it.
 pub(super) struct Block {

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
 use collector_api::fact;
-use findings::scanned::{DeclaredAddress, Owner, ScannedHost};
+use findings::host::scanned::{DeclaredAddress, Owner, ScannedHost};
 use inventory::{Declared, history_start_ms};
 use kms_client::model::DeviceState;
 
@@ -90,8 +90,7 @@ impl<'a> Holders<'a> {
 
     /// The device, if there is one; and why it is that, or none.
     pub(super) fn find(&self, host: &ScannedHost) -> (Option<Owner>, &'static str) {
-        let with_mac = host.macs.iter().filter_map(|mac| self.by_mac.get(mac));
-        let with_mac = BTreeSet::from_iter(with_mac.flatten().copied());
+        let with_mac = self.with_mac(host);
         let found = match with_mac.first() {
             Some(id) if with_mac.len() == 1 => Ok((*id, "it has its MAC address")),
             Some(_) => Err("several devices have its MAC addresses"),
@@ -102,6 +101,12 @@ impl<'a> Holders<'a> {
             Ok((id, reason)) => (self.owner(id), reason),
             Err(reason) => (None, reason),
         }
+    }
+
+    /// The devices that have one of its MAC addresses.
+    pub(super) fn with_mac(&self, host: &ScannedHost) -> BTreeSet<&'a str> {
+        let ids = host.macs.iter().filter_map(|mac| self.by_mac.get(mac));
+        ids.flatten().copied().collect()
     }
 
     /// The device that now has this id, if it is in service.

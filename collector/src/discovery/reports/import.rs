@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use collector_api::limits::SCAN_RESULTS_MAX;
+use collector_api::outcome::{REFUSED, SKIPPED};
 use collector_api::v1::{
     ImportAccount, ImportRows, ImportScanReportRequest, ImportSightingsResponse, ReportedHost,
     ScanSummary, TakenHost, UnconfirmedResults,
@@ -12,14 +13,14 @@ use collector_api::v1::{
 use common::error::Error;
 use common::networks::parse_network;
 use common::text::counted;
+use common::time::is_future;
+use findings::host::scanned::{Comparison, Coverage, Key, ScannedHost, Scans};
 use findings::host::{Host, Sighting};
-use findings::scanned::{Comparison, Coverage, ScannedHost, Scans};
 use inventory::Declared;
 
 use super::holders::Holders;
 use super::owners;
 use super::validate::{self, Report};
-use crate::discovery::account::{REFUSED, SKIPPED};
 use crate::discovery::formats::is_hostname;
 use crate::limits::ADDRESS_MATCH_MS;
 use crate::model::{Changes, Observations};
@@ -60,7 +61,7 @@ pub(crate) fn import(
     let mut import = Import {
         observations,
         holders: Holders::new(declared, &declared_addresses, observations, now_ms),
-        coverage: Coverage::of(request),
+        coverage: Coverage::of(request, now_ms),
         addresses: addresses.collect(),
         scans,
         changes: Changes::to(observations),
@@ -80,6 +81,9 @@ pub(crate) fn import(
         omitted.extend(taken.err().map(|omission| omitted_row(host, omission)));
     }
 
+    if request.hosts.iter().any(|it| is_future(it.time_ms, now_ms)) {
+        import.warnings.insert(FUTURE.to_owned());
+    }
     import.add_checks(&report);
     import.limit()?;
     Ok(import.finish(&report, omitted))
@@ -95,6 +99,7 @@ impl Import<'_> {
     ) -> Result<(), (&'static str, &'static str)> {
         let reason;
         (scan.owner, reason) = self.holders.find(&scan);
+        scan.is_ambiguous = self.holders.with_mac(&scan).len() > 1;
         let unknown = (String::new(), scan.scanner, scan.address);
         let stored = self.scans.hosts.get(&unknown);
         let has_later = stored.is_some_and(|stored| stored.scanned_ms > scan.scanned_ms);
@@ -114,7 +119,7 @@ impl Import<'_> {
         });
         self.add_sighting(&scan, reported);
 
-        // Any computer may have had the address of an unknown host, so only its last scan is stored.
+        // Any computer may have had an unknown host's address, so only its last scan is stored.
         let former = if has_later {
             None
         } else {
@@ -128,43 +133,48 @@ impl Import<'_> {
             {
                 scan.merge(part);
             }
-            self.scans.insert(scan);
+            self.scans.insert(scan.without_ended());
         }
         Ok(())
     }
 
     fn add_to_device(&mut self, scan: ScannedHost, reported: &ReportedHost) {
-        let is_same_interface = |stored: &&Arc<ScannedHost>| {
-            let is_other = self.addresses.contains(&stored.address)
-                || self.holders.is_other_interface(stored, &scan);
-            stored.scanner == scan.scanner && (stored.address == scan.address || !is_other)
-        };
-        let stored = self.scans.of(&scan.key().0).filter(is_same_interface);
-        let keys = Vec::from_iter(stored.map(|stored| stored.key()));
-
-        let stored = keys.iter().filter_map(|key| self.scans.remove(key));
-        let stored = stored.reduce(|mut all, other| {
-            all.merge(other);
-            all
-        });
+        let key = self.interface_of(&scan);
+        let stored = key.and_then(|key| self.scans.remove(&key));
         let Some(mut record) = stored else {
-            return self.scans.insert(scan);
+            return self.scans.insert(scan.without_ended());
         };
 
+        let former_address = record.address;
         if (1..record.scanned_ms).contains(&scan.scanned_ms) {
             self.warnings.insert(OLDER.to_owned());
         }
         record.compare((&scan, reported), &self.coverage, &mut self.comparison);
-        record.merge(scan);
+        record.merge(scan.without_ended());
 
         // Its former address would be listed as an unknown host.
-        for (.., address) in keys.iter().filter(|key| key.2 != record.address) {
-            let host = self.observations.hosts.get(address);
-            if host.is_some_and(Host::is_only_of_scanners) && !self.addresses.contains(address) {
-                self.changes.removed_hosts.push(*address);
-            }
+        let host = self.observations.hosts.get(&former_address);
+        if former_address != record.address && host.is_some_and(Host::is_only_of_scanners) {
+            self.changes.removed_hosts.push(former_address);
         }
         self.scans.insert(record);
+    }
+
+    /// The device's record at the same address, or else the latest one that DHCP may have moved.
+    fn interface_of(&self, scan: &ScannedHost) -> Option<Key> {
+        let key = scan.key();
+        if self.scans.hosts.contains_key(&key) {
+            return Some(key);
+        }
+
+        let may_have_moved = |stored: &&Arc<ScannedHost>| {
+            stored.scanner == scan.scanner
+                && stored.address.is_ipv4() == scan.address.is_ipv4()
+                && !self.addresses.contains(&stored.address)
+                && !self.holders.is_other_interface(stored, scan)
+        };
+        let stored = self.scans.of(&key.0).filter(may_have_moved);
+        Some(stored.max_by_key(|stored| stored.scanned_ms)?.key())
     }
 
     /// Makes the host one of those that are listed, and notes that its network was scanned.
@@ -211,7 +221,7 @@ impl Import<'_> {
         }
     }
 
-    /// A later scan may know more CVEs of a check. A report may also lack their column.
+    /// A later scan may know more CVEs of a check. A report may also lack some columns.
     fn add_checks(&mut self, report: &Report<'_>) {
         let times = report.request.hosts.iter().map(|host| host.time_ms);
         let scanned_ms = times.max().unwrap_or(0).min(report.now_ms);
@@ -222,6 +232,14 @@ impl Import<'_> {
             let stored = stored.or_default();
             if new.cves.is_empty() {
                 new.cves.clone_from(&stored.cves);
+            }
+            for (text, known) in [
+                (&mut new.title, &stored.title),
+                (&mut new.solution, &stored.solution),
+            ] {
+                if text.is_empty() {
+                    text.clone_from(known);
+                }
             }
             if new.scanned_ms >= stored.scanned_ms {
                 *stored = Arc::new(new);
@@ -301,3 +319,5 @@ fn omitted_row(host: &ReportedHost, (outcome, reason): (&str, &str)) -> ImportRo
 
 const OLDER: &str = "a later scan of some devices is stored: import that again, so that it \
     resolves what has ended between the two";
+const FUTURE: &str = "the report has times in the future, which count as now and resolve nothing: \
+    check the scanner's clock and time zone";

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 
 use collector_api::v1;
-use findings::scanned::{ScannedHost, Scans};
+use findings::host::scanned::{ScannedHost, Scans};
 use prost::Message;
 
 use crate::limits::LISTED_ALERTS_BYTES_MAX;

@@ -1,12 +1,12 @@
 //! Follows the inventory: remembers which addresses routes have named, and gives stored scans to
-//! the devices that are enrolled after their import.
+//! the devices that are enrolled or corrected after their import.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use common::networks::single_address;
-use findings::scanned::{DeclaredAddress, ScannedHost, Scans};
+use findings::host::scanned::{DeclaredAddress, ScannedHost, Scans};
 use inventory::Declared;
 
 use super::holders::Holders;
@@ -22,18 +22,33 @@ pub(crate) fn follow(observations: &Observations, declared: &Declared, now_ms: u
     }
 
     let holders = Holders::new(declared, &addresses, observations, now_ms);
+    let mut moved = Vec::new();
     for (key, host) in &observations.scans.hosts {
         let has_owner = host.owner.is_some() && holders.owner(&key.0) == host.owner;
-        if has_owner {
+        // Its MAC address was declared for the wrong device.
+        let with_mac = holders.with_mac(host);
+        let is_corrected = has_owner && with_mac.len() == 1 && !with_mac.contains(&*key.0);
+        if host.is_ambiguous || (has_owner && !is_corrected) {
             continue;
         }
 
         let (owner, _) = holders.find(host);
-        if owner != host.owner
-            && let Some(host) = scans.remove(key)
-        {
-            add(&mut scans, ScannedHost { owner, ..host });
+        if owner == host.owner {
+            continue;
         }
+        scans.remove(key);
+        if is_corrected {
+            scans.insert(host.disowned());
+        }
+        moved.push(ScannedHost {
+            owner,
+            ..ScannedHost::clone(host)
+        });
+    }
+
+    // Two devices may have exchanged their records.
+    for host in moved {
+        add(&mut scans, host);
     }
     scans
 }

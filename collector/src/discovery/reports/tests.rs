@@ -149,9 +149,9 @@ impl Hospital {
         for finding in self.open() {
             for on in &finding.occurrences {
                 let mut line = format!("{} {}", on.device_id, finding.subject);
-                on.vulnerability_ids
-                    .iter()
-                    .for_each(|id| write!(line, " {id}").unwrap());
+                for vulnerability in finding.vulnerabilities_on(on) {
+                    write!(line, " {}", vulnerability.id).unwrap();
+                }
                 lines.push(line);
             }
         }
@@ -321,6 +321,16 @@ fn the_scan_of_one_interface_ends_nothing_of_another() {
     hospital.scan(host(ADDRESS, ago(9), &[], &smb(&[])));
     hospital.scan(host("10.9.0.9", ago(1), &[], &[]));
     assert_eq!(hospital.lines(), ["ct-1 nessus:1"]);
+
+    // Without routes, only a report that has both addresses shows that they are two.
+    hospital.enroll("mr-1", &[(Field::Mac, MAC[0].1)]);
+    let both = [
+        host("10.7.0.1", ago(9), &MAC, &smb(&[])),
+        host("10.7.0.2", ago(9), &MAC, &[]),
+    ];
+    hospital.import(&nessus("", &both));
+    hospital.scan(host("10.7.0.2", ago(1), &MAC, &[]));
+    assert_eq!(hospital.lines(), ["ct-1 nessus:1", "mr-1 nessus:1"]);
 }
 
 #[test]
@@ -334,6 +344,9 @@ fn qualys_ends_a_result_by_its_status_and_another_scanner_does_not() {
     hospital.import(&report("Active", 9));
     hospital.scan(host(ADDRESS, ago(5), &LOGIN, &[]));
     assert_eq!(hospital.lines(), ["ct-1 qualys:7"]);
+    let second_instance = report("Fixed", 8).lines().last().unwrap().to_owned();
+    hospital.import(&(report("Active", 9) + &second_instance));
+    assert_eq!(hospital.evaluate(), "");
     hospital.import(&report("Fixed", 9));
     assert_resolved(&hospital.evaluate(), "Qualys reports it as fixed");
 }
@@ -400,6 +413,77 @@ fn a_scanner_settles_a_question_and_is_not_hidden_by_an_earlier_answer() {
         }
         assert_eq!(hospital.open().len(), open);
     }
+}
+
+#[test]
+fn results_follow_a_corrected_mac_address_and_an_ambiguous_host_stays_unknown() {
+    let mut hospital = Hospital::new();
+    hospital.enroll("ct-1", &[(Field::Mac, MAC[0].1)]);
+    hospital.scan(host("10.7.0.1", ago(9), &MAC, &smb(&[])));
+
+    hospital.enroll("mr-1", &[(Field::Mac, MAC[0].1)]);
+    hospital.scan(host("10.7.0.2", ago(9), &MAC, &[item(2, 2, 80, &[])]));
+    assert_eq!(hospital.lines(), ["ct-1 nessus:1"]);
+
+    hospital.enroll("ct-1", &[]);
+    assert_resolved(&hospital.evaluate(), "Another device now has");
+    assert_eq!(hospital.lines(), ["mr-1 nessus:1"]);
+}
+
+#[test]
+fn a_report_from_the_future_ends_nothing() {
+    let mut hospital = Hospital::new();
+    hospital.scan(host(ADDRESS, ago(1), &[], &smb(&[])));
+    let response = hospital.import(&nessus(
+        "",
+        &[host(ADDRESS, NOW_MS + 20 * HOUR_MS, &[], &[])],
+    ));
+
+    assert!(response.warnings[0].contains("in the future"));
+    assert_eq!(hospital.evaluate(), "");
+}
+
+#[test]
+fn an_advisory_does_not_lower_the_severity_of_a_result() {
+    let mut hospital = Hospital::new();
+    hospital.site.advise("NV-1", "Helios CT", &[(BLUE, 5.0)]);
+    hospital.enroll("ct-2", &[]);
+    hospital.scan(host(ADDRESS, ago(9), &[], &smb(&[BLUE])));
+
+    let finding = hospital.open().remove(0);
+    let each = finding.occurrences.iter();
+    let each = each.map(|on| findings::evaluation::worst_on(&finding, on).as_str());
+    assert_eq!(finding.worst, "critical");
+    assert!(each.eq(["critical", "medium"]));
+}
+
+#[test]
+fn an_acceptance_ends_when_the_check_gains_a_cve() {
+    let mut hospital = Hospital::new();
+    hospital.scan(host(ADDRESS, ago(9), &[], &smb(&[BLUE])));
+    let number = hospital.open()[0].number;
+    hospital
+        .site
+        .decide(number, Outcome::Accepted, devices(&["ct-1"]), "2.0");
+
+    assert!(
+        hospital
+            .scan(host(ADDRESS, ago(8), &[], &smb(&[BLUE])))
+            .contains("accepted")
+    );
+    let history = hospital.scan(host(ADDRESS, ago(7), &[], &smb(&[BLUE, "CVE-2020-0001"])));
+    assert!(
+        history.contains("reopened") && history.contains("gained a CVE"),
+        "{history}"
+    );
+}
+
+#[test]
+fn the_worst_instance_of_a_result_counts() {
+    let mut hospital = Hospital::new();
+    let items = [2, 4, 1].map(|severity| item(1, severity, 445, &[]));
+    hospital.scan(host(ADDRESS, ago(1), &[], &items));
+    assert_eq!(hospital.open()[0].worst, "critical");
 }
 
 #[test]

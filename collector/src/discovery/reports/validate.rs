@@ -11,9 +11,10 @@ use collector_api::limits::{
 use collector_api::scan::{Scanner, cves_in, is_check_id, one_line};
 use collector_api::v1::{ImportScanReportRequest, ReportedHost, ReportedResult, ScanCheck};
 use common::error::Error;
+use common::time::is_future;
 use findings::Severity;
 use findings::host::Transport;
-use findings::scanned::{Check, CheckResult, Conditions, Ending, ScannedHost};
+use findings::host::scanned::{Check, CheckResult, Conditions, Ending, ScannedHost};
 
 use crate::limits::{IMPORT_AHEAD_MAX_MS, NETWORKS_MAX, ROUTER_ADDRESSES_MIN};
 
@@ -78,7 +79,11 @@ impl<'a> Report<'a> {
         }
 
         let scanned_ms = host.time_ms.min(self.now_ms);
-        let results = host.results.iter().map(|it| self.result(it, scanned_ms));
+        let is_credible = |result: &&ReportedResult| {
+            !(result.is_fixed && is_future(result.time_ms.max(host.time_ms), self.now_ms))
+        };
+        let results = host.results.iter().filter(is_credible);
+        let results = results.map(|it| self.result(it, scanned_ms));
         let results: Option<_> = results.collect();
         let mut macs = macs(host);
         macs.retain(|mac| !self.shared_macs.contains(mac));
@@ -88,6 +93,7 @@ impl<'a> Report<'a> {
             address: address.to_canonical(),
             macs,
             owner: None,
+            is_ambiguous: false,
             scanned_ms,
             probed_ms: match scanned_ms {
                 _ if host.is_by_agent => (0, 0),
@@ -97,6 +103,7 @@ impl<'a> Report<'a> {
             stored_ms: self.now_ms,
             results: results.ok_or("a result has no valid check, severity or port")?,
         };
+        join_instances(&mut record.results);
         record.sort_results();
         Ok(record)
     }
@@ -131,6 +138,25 @@ impl<'a> Report<'a> {
             ending: result.is_fixed.then_some(Ending::Fixed(time_ms)),
         })
     }
+}
+
+/// A check may have a result for each instance of a program on one port. The worst one counts, and
+/// one that is fixed hides none that is not.
+fn join_instances(results: &mut Vec<CheckResult>) {
+    let key = |result: &CheckResult| (result.check.clone(), result.port);
+    let mut worst = HashMap::<_, Severity>::new();
+    for result in results.iter().filter(|result| result.is_current()) {
+        let severity = worst.entry(key(result)).or_insert(result.severity);
+        *severity = result.severity.max(*severity);
+    }
+
+    results.retain_mut(|result| match worst.get(&key(result)) {
+        Some(severity) => {
+            result.severity = *severity;
+            result.is_current()
+        }
+        None => true,
+    });
 }
 
 pub(super) fn check(check: &ScanCheck, scanned_ms: u64) -> Check {

@@ -239,10 +239,8 @@ pub(super) fn vulnerabilities<'a>(
     finding: &'a v1::Finding,
     occurrence: &v1::Occurrence,
 ) -> Vec<&'a v1::FindingVulnerability> {
-    let ids = &occurrence.vulnerability_ids;
-    let all = finding.vulnerabilities().iter();
-    all.filter(|it| !it.id.is_empty() && (ids.is_empty() || ids.contains(&it.id)))
-        .collect()
+    let all = finding.vulnerabilities_on(occurrence);
+    all.filter(|it| !it.id.is_empty()).collect()
 }
 
 pub(super) fn plain(value: &Value) -> String {

@@ -231,7 +231,9 @@ async fn open_findings(
         let exploited: Vec<_> = named.filter(|it| it.known_exploited).collect();
         for occurrence in &finding.occurrences {
             let ids = &occurrence.vulnerability_ids;
-            let is_exploited = exploited.iter().any(|it| ids.contains(&it.id));
+            let is_exploited = exploited
+                .iter()
+                .any(|it| ids.is_empty() || ids.contains(&it.id));
             if is_of_case || is_exploited || finding.rule == INDICATOR {
                 all.entry(occurrence.device_id.clone())
                     .or_default()

@@ -30,6 +30,10 @@ pub(super) fn describe(rule: &str, detections: &Detections<'_>) -> Option<Findin
         ..Finding::default()
     };
     rating::rate(&mut finding);
+    rating::raise(
+        &mut finding,
+        detections.values().filter_map(|it| it.evidence.as_ref()),
+    );
     Some(finding)
 }
 

@@ -75,7 +75,14 @@ pub(crate) struct Detection<'a> {
     /// Only from the rule for the end of support.
     pub(crate) exploited_family: Option<Arc<ExploitedFamily>>,
     /// Only from a scanner's check: its CVEs that no advisory's finding has for this device.
-    pub(crate) scanned: Option<Arc<[FindingVulnerability]>>,
+    pub(crate) scanned: Option<ScannedCves>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ScannedCves {
+    pub(crate) vulnerabilities: Arc<[FindingVulnerability]>,
+    /// Whether they are all of the check. The occurrence then does not repeat them.
+    pub(crate) is_whole: bool,
 }
 
 /// The detections of one finding, by device id.
@@ -120,15 +127,27 @@ impl Detection<'_> {
     pub(crate) fn vulnerabilities(&self) -> &[FindingVulnerability] {
         match &self.advisory {
             Some(matched) => &matched.advisory.vulnerabilities,
-            None => self.scanned.as_deref().unwrap_or_default(),
+            None => self.scanned.as_ref().map_or(&[], |it| &it.vulnerabilities),
         }
+    }
+
+    pub(crate) fn vulnerability_ids(&self) -> Vec<String> {
+        self.vulnerabilities()
+            .iter()
+            .map(|it| it.id.clone())
+            .collect()
+    }
+
+    pub(crate) fn is_whole_check(&self) -> bool {
+        self.scanned.as_ref().is_some_and(|it| it.is_whole)
     }
 
     /// The device with all that decisions are bound to. `former` is its stored occurrence.
     pub(crate) fn bound_occurrence(&self, former: Option<&Occurrence>) -> Occurrence {
         let mut occurrence = product::occurrence(self.row);
-        let vulnerabilities = self.vulnerabilities().iter();
-        occurrence.vulnerability_ids = vulnerabilities.map(|it| it.id.clone()).collect();
+        if !self.is_whole_check() {
+            occurrence.vulnerability_ids = self.vulnerability_ids();
+        }
 
         if let Some(question) = self.question() {
             // That of 0.4.0 changes with the file. Its answers last as long as the present ones.

@@ -22,8 +22,11 @@ use super::rules::advisory::Successor;
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, released_questions, resolution, rules};
 use crate::decision::Outcome;
-use crate::limits::{OCCURRENCES_MAX, OCCURRENCES_RESERVED, RESOLVED_RETENTION_MS};
+use crate::limits::{
+    OCCURRENCES_MAX, OCCURRENCES_RESERVED, OCCURRENCES_SEVERE, RESOLVED_RETENTION_MS,
+};
 use crate::patch::Patches;
+use crate::severity::{Rating, Severity};
 use inventory::software_version::same_version;
 
 /// Returns what has changed since `register` was stored.
@@ -67,7 +70,10 @@ pub fn evaluate(
 
     // Where not all fit, the least severe ones are left out.
     let mut new = Vec::from_iter(detected);
-    if new.iter().map(|(_, all)| all.len()).sum::<usize>() + OCCURRENCES_RESERVED > evaluation.free
+    if new.iter().map(|(_, all)| all.len()).sum::<usize>()
+        + OCCURRENCES_RESERVED
+        + OCCURRENCES_SEVERE
+        > evaluation.free
     {
         new.sort_by_cached_key(|(_, all)| Reverse(all.values().map(Detection::rating).max()));
     }
@@ -160,13 +166,14 @@ impl Evaluation<'_> {
     }
 
     fn reserve(&mut self, detection: &Detection<'_>) -> bool {
-        let is_of_scanner = detection.scanned.is_some();
-        let fits = self.free
-            > if is_of_scanner {
-                OCCURRENCES_RESERVED
-            } else {
-                0
-            };
+        let reserved = match detection.rating() {
+            _ if detection.scanned.is_none() => 0,
+            Rating::Of(Severity::Low | Severity::Medium) => {
+                OCCURRENCES_RESERVED + OCCURRENCES_SEVERE
+            }
+            Rating::Of(_) | Rating::Exploited | Rating::Undecided => OCCURRENCES_RESERVED,
+        };
+        let fits = self.free > reserved;
         if fits {
             self.free -= 1;
         } else {
@@ -184,6 +191,17 @@ impl Evaluation<'_> {
     ) -> Detected {
         let subject = finding.decision_subject();
         let bound = detection.bound_occurrence(former);
+        let latest = |on: &Occurrence| self.input.decisions.latest(&finding.rule, subject, on);
+
+        // A decision must name all CVEs of a check, although the occurrence does not.
+        let mut decision = latest(&bound);
+        if decision.is_some() && detection.is_whole_check() {
+            decision = latest(&Occurrence {
+                vulnerability_ids: detection.vulnerability_ids(),
+                ..bound.clone()
+            });
+        }
+
         let mut occurrence = Occurrence {
             since_ms: detection.since_ms,
             why: detection.why,
@@ -209,10 +227,7 @@ impl Evaluation<'_> {
             (occurrence.entry, answer) = (matched.entry, matched.answer);
         }
         Detected {
-            decision: self
-                .input
-                .decisions
-                .latest(&finding.rule, subject, &occurrence),
+            decision,
             occurrence,
             answer,
         }

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 
 use collector_api::finding::{ADVISORY, QUESTION};
-use collector_api::v1::{Finding, FindingVulnerability, Occurrence};
+use collector_api::v1::{Evidence, Finding, FindingVulnerability, Occurrence};
 
 use super::rule::Rule;
 use crate::severity::{Rating, Severity};
@@ -95,30 +95,62 @@ pub(super) fn rate_for<'a>(
     finding: &mut Finding,
     occurrences: impl Iterator<Item = &'a Occurrence>,
 ) {
+    let is_of_scanner = finding.advisory.is_none();
     let vulnerabilities = match &mut finding.advisory {
         Some(advisory) => &mut advisory.vulnerabilities,
         None if finding.scanned_vulnerabilities.is_empty() => return,
         None => &mut finding.scanned_vulnerabilities,
     };
 
-    let ids: HashSet<_> = occurrences.flat_map(|it| &it.vulnerability_ids).collect();
-    vulnerabilities.retain(|it| ids.contains(&it.id));
+    let occurrences = Vec::from_iter(occurrences);
+    let ids: HashSet<_> = occurrences
+        .iter()
+        .flat_map(|it| &it.vulnerability_ids)
+        .collect();
+    let has_whole_check =
+        is_of_scanner && occurrences.iter().any(|it| it.vulnerability_ids.is_empty());
+    vulnerabilities.retain(|it| has_whole_check || ids.contains(&it.id));
     rate(finding);
+    raise(
+        finding,
+        occurrences.iter().filter_map(|it| it.evidence.as_deref()),
+    );
+}
+
+/// Rates the finding of an advisory no lower than the scanners that have found it too.
+pub(super) fn raise<'a>(finding: &mut Finding, evidence: impl Iterator<Item = &'a Evidence>) {
+    let Some(severity) = evidence.filter_map(scanner_severity).max() else {
+        return;
+    };
+    let own = Severity::named(&finding.severity);
+    finding.severity = own.max(severity).as_str().to_owned();
+    finding.worst = Rating::named(&finding.worst)
+        .max(Rating::Of(severity))
+        .to_string();
+}
+
+fn scanner_severity(evidence: &Evidence) -> Option<Severity> {
+    let name = &evidence.scanner_severity;
+    (!name.is_empty()).then(|| Severity::named(name))
 }
 
 /// The rating by those vulnerabilities that concern one device.
 #[must_use]
 pub fn worst_on(finding: &Finding, occurrence: &Occurrence) -> Rating {
-    let all = finding.vulnerabilities().iter();
-    let has_all = all.len() == 0 || all.len() == occurrence.vulnerability_ids.len();
-    if has_all || finding.rule == QUESTION {
+    let all = finding.vulnerabilities();
+    let ids = &occurrence.vulnerability_ids;
+    if all.is_empty() || ids.is_empty() || finding.rule == QUESTION {
         return Rating::named(&finding.worst);
     }
 
-    let scores = Scores::of(all.filter(|it| occurrence.vulnerability_ids.contains(&it.id)));
-    if finding.rule == ADVISORY || scores.known_exploited {
-        scores.worst()
-    } else {
-        Rating::named(&finding.severity)
+    let is_own = |it: &&FindingVulnerability| ids.len() == all.len() || ids.contains(&it.id);
+    let scores = Scores::of(all.iter().filter(is_own));
+    if finding.rule != ADVISORY && !scores.known_exploited {
+        return Rating::named(&finding.severity);
     }
+
+    let by_scanners = occurrence.evidence.as_deref().and_then(scanner_severity);
+    scores
+        .worst()
+        .max(by_scanners.map_or(Rating::Undecided, Rating::Of))
 }

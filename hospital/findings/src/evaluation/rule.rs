@@ -49,9 +49,9 @@ pub enum Rule {
     /// the model has ended. Resolved when you declare a supported system or a later date, but not
     /// when you clear the field.
     EndOfSupport,
-    /// Medium; high for life support. A report of a scanner or of nmap has a device that must not be
-    /// scanned. Resolved after 7 days if the same tool has since scanned its /24 without it, or
-    /// when you declare `--scanning allowed`.
+    /// Medium; high for life support. A report of a scanner or of nmap has a device that must not
+    /// be scanned, or an unknown host in its DHCP pool. Resolved after 7 days if its /24 has since
+    /// been scanned without it, or when you declare `--scanning allowed`.
     ForbiddenScan,
     /// High; low for the hospital's own addresses. A host has a connection with an address that a
     /// threat feed lists, or a device's firmware has a listed digest. Resolved when the indicator

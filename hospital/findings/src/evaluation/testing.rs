@@ -131,7 +131,7 @@ impl Site {
         self.elapsed_ms += 1;
         let finding = &self.register.entries[&number].finding;
         let until = common::time::timestamp(self.now_ms() + 30 * DAY_MS);
-        let known = finding.advisory.clone().unwrap_or_default().vulnerabilities;
+        let known = finding.vulnerabilities();
         let value = Decision {
             outcome,
             title: finding.title.clone(),

@@ -174,6 +174,12 @@ fn reopened(former: &Occurrence, occurrence: &Occurrence, ended: Option<Decision
             date_and_minute(ended.until_ms)
         );
         return (ChangeKind::Expired, text);
+    } else if occurrence
+        .evidence
+        .iter()
+        .any(|it| !it.scanner_checks.is_empty())
+    {
+        "The decision was withdrawn, or the scanner's check has gained a CVE since.".to_owned()
     } else {
         "The decision was withdrawn, or no longer names this device.".to_owned()
     };

@@ -9,6 +9,7 @@ mod peer;
 mod port;
 mod record;
 mod scan;
+pub mod scanned;
 mod sighting;
 mod stored;
 mod watched;

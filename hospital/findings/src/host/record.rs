@@ -54,6 +54,9 @@ pub struct Host {
     pub dropped_ms: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contacts: Vec<Contact>,
+    /// When it last answered nmap, also if none of its ports did.
+    #[serde(default)]
+    pub probed_ms: u64,
 }
 
 impl Host {
@@ -107,6 +110,11 @@ impl Host {
             alerts: alerts.collect(),
             logged_ms: sighting.is_logged.then_some((time_ms, time_ms)),
             watched,
+            probed_ms: if sighting.source == Source::Nmap {
+                time_ms
+            } else {
+                0
+            },
             ..target
         }
     }
@@ -129,7 +137,7 @@ impl Host {
         scans.map(|(_, (_, end_ms))| *end_ms).max().unwrap_or(0)
     }
 
-    /// Then it is the device that their reports were matched to, and no later holder of its address.
+    /// Then it is the device that their reports were matched to, whoever has its address now.
     pub fn is_only_of_scanners(&self) -> bool {
         self.was_seen() && self.sources.iter().all(|source| source.is_scanner())
     }
@@ -163,6 +171,7 @@ impl Host {
         }
         self.last_seen_ms = self.last_seen_ms.max(other.last_seen_ms);
         self.stored_ms = self.stored_ms.max(other.stored_ms);
+        self.probed_ms = self.probed_ms.max(other.probed_ms);
         self.sources.extend(other.sources);
         self.watched.merge(other.watched);
         self.displaced_peer_ms = self.displaced_peer_ms.max(other.displaced_peer_ms);

@@ -13,7 +13,7 @@ use ipnet::IpNet;
 use super::contact::Contact;
 use super::peer::Peer;
 use super::record::Host;
-use crate::scanned::Scans;
+use super::scanned::Scans;
 
 /// A copy, so that no report waits for an evaluation.
 #[derive(Default)]

@@ -96,8 +96,8 @@ pub async fn load(client: &Client, device: Option<&str>) -> Result<Subjects, Err
     })
 }
 
-/// Of scanners' findings, only the CVEs that an advisory has too are left: they contradict an answer
-/// "not affected". `None` if no advisory concerns the device.
+/// Of scanners' findings, only the CVEs that an advisory has too are left: they contradict an
+/// answer "not affected". `None` if no advisory concerns the device.
 fn of_advisories(
     mut findings: Vec<(Arc<Finding>, Occurrence)>,
 ) -> Option<Vec<(Arc<Finding>, Occurrence)>> {
@@ -105,7 +105,12 @@ fn of_advisories(
     let ids = HashSet::<_>::from_iter(advised.flat_map(|(_, on)| on.vulnerability_ids.clone()));
 
     findings.retain_mut(|(finding, on)| {
-        on.vulnerability_ids.retain(|id| ids.contains(id));
+        if finding.advisory.is_none() {
+            let shared = finding
+                .vulnerabilities_on(on)
+                .filter(|it| ids.contains(&it.id));
+            on.vulnerability_ids = shared.map(|it| it.id.clone()).collect();
+        }
         finding.advisory.is_some() || !on.vulnerability_ids.is_empty()
     });
     (!findings.is_empty()).then_some(findings)

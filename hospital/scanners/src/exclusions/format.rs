@@ -63,7 +63,9 @@ impl Format {
                 None => networks.extend([parse_network(entry).ok()?]),
             }
         }
-        Some(networks)
+
+        // Another order or spelling shows that somebody has edited it.
+        (networks.is_empty() || self.write(&networks) == text).then_some(networks)
     }
 
     fn prefix(self) -> &'static str {

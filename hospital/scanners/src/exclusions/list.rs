@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
+use collector_api::limits::FORMER_ADDRESSES_MAX;
 use common::networks::{parse_network, single_address};
 use common::time::DAY_MS;
 use inventory::{Row, Snapshot, State};
@@ -15,7 +16,7 @@ pub struct Exclusions {
     pub networks: BTreeSet<IpNet>,
     /// The devices with an address in `networks`.
     pub devices: usize,
-    /// Those that have no declared address, and were not seen at one lately.
+    /// Those that have no declared address, and were lately seen at none, or at too many.
     pub without_address: Vec<String>,
     /// Those whose address was only observed, so that DHCP may give them another.
     pub only_observed: Vec<String>,
@@ -52,7 +53,10 @@ impl Exclusions {
             let networks = Vec::from_iter(own.iter().copied().chain(other));
 
             let is_recent = |seen_ms: u64| snapshot.now_ms.saturating_sub(seen_ms) < CURRENT_MS;
-            let is_located = !own.is_empty() || seen.iter().any(|(_, ms)| is_recent(*ms));
+            let mut former = row.observed.iter().map(|it| it.former_addresses.len());
+            let may_be_displaced = former.any(|count| count >= FORMER_ADDRESSES_MAX);
+            let is_located =
+                !own.is_empty() || (seen.iter().any(|(_, ms)| is_recent(*ms)) && !may_be_displaced);
             if row.is_in_service() && !is_located {
                 list.without_address.push(row.id.clone());
             } else if row.is_in_service() && own.is_empty() && networks.iter().any(is_single) {
@@ -84,7 +88,12 @@ fn observed(row: &Row, unknown_hosts: &HashMap<&str, Vec<&Row>>) -> Vec<(IpAddr,
     let alike = unknown_hosts.get(&*row.id).into_iter().flatten().copied();
     let hosts = alike.chain([row]).flat_map(|row| &row.hosts);
     let hosts = hosts.map(|host| (&host.address, host.last_seen_ms));
-    let at_gateway = row.observed.iter().map(|it| (&it.address, it.last_seen_ms));
+
+    // With a route from anywhere, any connection to its port gives it another address.
+    let at_gateway = row.observed.iter().flat_map(|seen| {
+        let addresses = seen.former_addresses.iter().chain([&seen.address]);
+        addresses.map(|address| (address, seen.last_seen_ms))
+    });
 
     let all = at_gateway.chain(hosts);
     all.filter_map(|(address, seen_ms)| Some((single_address(address)?, seen_ms)))

@@ -52,6 +52,7 @@ fn a_pool_is_excluded_whole_and_a_device_without_an_address_is_named() {
         add(&mut site, id, critical, "any");
         site.see(id, "PUMP").address = address.to_owned();
     }
+    site.observed.devices[1].former_addresses = vec!["10.6.0.8".to_owned()];
     site.observed.devices[2].last_seen_ms = 1;
     add(&mut site, "pump-5", critical, "0.0.0.0/0");
     add(&mut site, "pump-6", critical, "fd00::7");
@@ -61,6 +62,7 @@ fn a_pool_is_excluded_whole_and_a_device_without_an_address_is_named() {
         "10.8.0.0/24",
         "10.9.0.0/25",
         "10.6.0.7",
+        "10.6.0.8",
         "10.5.0.7",
         "fd00::7",
     ];
@@ -93,5 +95,6 @@ fn each_scanner_gets_its_own_form() {
         let taken = outer.iter().copied().filter(|it| format.takes(it));
         assert_eq!(format.read(&text), Some(taken.collect()));
         assert_eq!(format.read("reject 10.1.0.1\ndefault accept\n"), None);
+        assert_eq!(format.read("10.1.0.2, 10.1.0.1"), None);
     }
 }

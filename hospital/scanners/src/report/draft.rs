@@ -8,6 +8,7 @@ use collector_api::limits::{
     CHECK_CVES_MAX, CHECK_SOLUTION_CHARS_MAX, CHECK_TITLE_CHARS_MAX, HOST_MACS_MAX,
     HOST_RESULTS_MAX, REPORT_CHECKS_MAX, REPORT_HOSTS_MAX, SCAN_RESULTS_MAX,
 };
+use collector_api::outcome::{REFUSED, SKIPPED};
 use collector_api::scan::{Scanner, one_line};
 use collector_api::v1::{
     ImportRows, ImportScanReportRequest, ReportedHost, ReportedResult, ScanCheck,
@@ -55,8 +56,8 @@ impl Report {
 
     fn omit(&mut self, line: u64, host: &str, omission: Omission) {
         let (outcome, reason) = match omission {
-            Omission::Skipped(reason) => ("skipped", reason),
-            Omission::Refused(reason) => ("refused", reason),
+            Omission::Skipped(reason) => (SKIPPED, reason),
+            Omission::Refused(reason) => (REFUSED, reason),
         };
         self.omitted.push(ImportRows {
             line,

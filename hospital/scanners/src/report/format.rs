@@ -37,7 +37,7 @@ impl Format {
                 if cells.contains(&"NVT Name") {
                     return Err(other_export("Greenbone's CSV", AS_XML));
                 }
-                if cells.contains(&"Plugin ID") || cells.contains(&"Plugin Name") {
+                if NESSUS_COLUMNS.iter().any(|name| cells.contains(name)) {
                     return Err(other_export("Nessus's CSV", AS_NESSUS));
                 }
             }
@@ -71,6 +71,7 @@ fn other_export(what: &str, advice: &str) -> Error {
 }
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
+const NESSUS_COLUMNS: [&str; 3] = ["Plugin ID", "Plugin Name", "definition.id"];
 const HEADER_LINE_MAX: usize = 2_000;
 const AS_NESSUS: &str = "export the scan in the format Nessus (.nessus)";
 const AS_XML: &str = "download the report in the format XML";

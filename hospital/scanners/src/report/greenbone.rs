@@ -157,11 +157,11 @@ impl Reader<'_> {
             return Ok(());
         };
         let port = port(&item.port);
-        let (is_local, is_remote) = (item.is_local(), item.is_remote());
+        let is_remote = item.is_remote();
 
         let host = &mut self.draft.hosts()[position];
         port.add_to(host);
-        host.is_authenticated |= is_local;
+        host.is_authenticated |= item.is_local();
         if !item.hostname.is_empty() {
             host.hostname.clone_from(&item.hostname);
         }
@@ -282,12 +282,12 @@ impl Reader<'_> {
 impl Scan {
     /// # Errors
     /// Why a result may be missing although its host still has it.
-    fn coverage(&self) -> Result<ScanCoverage, String> {
+    fn coverage(&self) -> Result<ScanCoverage, &'static str> {
         if self.is_damaged || self.reports == 0 {
-            return Err("the file is not a whole report".to_owned());
+            return Err("the file is not a whole report");
         }
         if !["Done", ""].contains(&&*self.status) {
-            return Err("the scan has not run to its end".to_owned());
+            return Err("the scan has not run to its end");
         }
 
         let mut coverage = ScanCoverage {
@@ -305,17 +305,14 @@ impl Scan {
                 ("rows", rows) => {
                     is_one_page |= self.selected_results == 0 && rows.parse() == Ok(self.results);
                 }
+                ("min_cvss_base", "") => {}
                 (name, _) if HARMLESS_TERMS.contains(&name) => {}
-                _ => return Err("its filter hides results: download it without one".to_owned()),
+                _ => return Err("its filter hides results: download it without one"),
             }
         }
 
         if is_one_page {
-            let advice = "download it with the filter `rows=-1 first=1`";
-            return Err(format!(
-                "it has only {} of the results: {advice}",
-                self.results
-            ));
+            return Err("it has only one page of the results: download it with `rows=-1 first=1`");
         }
         Ok(coverage)
     }
@@ -435,10 +432,11 @@ fn refusal(message: &str) -> Stop {
 const LOCAL_QUALITY: &str = "97";
 
 /// The parts of a filter that hide no result.
-const HARMLESS_TERMS: [&str; 10] = [
+const HARMLESS_TERMS: [&str; 11] = [
     "apply_overrides",
     "autofp",
     "compliance_levels",
+    "delta_states",
     "ignore_pagination",
     "notes",
     "overrides",

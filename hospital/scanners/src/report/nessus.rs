@@ -22,13 +22,16 @@ pub(super) fn read(xml: &mut Xml<impl BufRead>, clock: &Clock) -> (Draft, Result
         draft: Draft::new(Scanner::Nessus),
         coverage: ScanCoverage::default(),
         selection: 0,
+        expects_description: false,
+        has_description: false,
         clock,
     };
     let ending = reader.read_within(xml);
 
-    // Each host of a whole export has informational results, such as the scan's own description.
+    // Each host of a whole export has informational results, among them the scan's description.
     let mut draft = reader.draft;
-    let is_whole = draft.hosts().iter().any(|host| host.informational > 0);
+    let lacks_description = reader.expects_description && !reader.has_description;
+    let is_whole = draft.hosts().iter().any(|host| host.informational > 0) && !lacks_description;
     if !is_whole && !draft.hosts().is_empty() {
         draft.warn(FILTERED);
     }
@@ -45,6 +48,9 @@ struct Reader<'a> {
     coverage: ScanCoverage,
     /// A digest of the policy's name, and of the families that it enables.
     selection: u32,
+    /// Whether the policy selects the plugin that describes the scan, and whether a host has it.
+    expects_description: bool,
+    has_description: bool,
     clock: &'a Clock,
 }
 
@@ -65,6 +71,13 @@ struct Host {
     has_unreadable_result: bool,
 }
 
+/// What a result of a compliance audit has besides.
+#[derive(Default)]
+struct Audit {
+    rule: String,
+    has_passed: bool,
+}
+
 impl Reader<'_> {
     fn read_within(&mut self, xml: &mut Xml<impl BufRead>) -> Result<(), Stop> {
         while let Some(element) = xml.child()? {
@@ -74,7 +87,9 @@ impl Reader<'_> {
                 }
                 "policyName" => self.selection ^= digest(&xml.text()?),
                 "FamilyItem" => {
-                    self.selection ^= digest(&xml.fields(["FamilyName", "Status"])?.concat());
+                    let [family, status] = xml.fields(["FamilyName", "Status"])?;
+                    self.expects_description |= family == "Settings" && status == "enabled";
+                    self.selection ^= digest(&(family + &status));
                 }
                 "preference" => {
                     let [name, value] = xml.fields(["name", "value"])?;
@@ -91,6 +106,7 @@ impl Reader<'_> {
         if name == "plugin_set" {
             let ids = value.split(';').filter_map(|id| id.trim().parse().ok());
             self.coverage.plugins = ids.collect();
+            self.expects_description |= value.split(';').any(|id| id.trim() == SCAN_INFORMATION);
         } else if name == "port_range" {
             self.coverage.ports_digest = digest(value);
             self.coverage.tcp_ports = tcp_ports(value);
@@ -142,12 +158,15 @@ impl Reader<'_> {
             ..ScanCheck::default()
         };
         let mut is_remote = false;
+        let mut audit = Audit::default();
         while let Some(part) = xml.child()? {
             match (part.name(), &*check.id) {
                 ("cve", _) => check.cves.extend(cves_in(&xml.text()?)),
                 ("solution", _) => check.solution = xml.text()?,
                 ("plugin_name", _) if check.title.is_empty() => check.title = xml.text()?,
                 ("plugin_type", _) => is_remote = xml.text()? == "remote",
+                ("compliance-check-name", _) => audit.rule = xml.text()?,
+                ("compliance-result", _) => audit.has_passed = xml.text()? == "PASSED",
                 ("plugin_output", PING) => host.is_dead = xml.text()?.contains("dead"),
                 ("plugin_output", SCAN_INFORMATION) => self.add_settings(host, &xml.text()?),
                 _ => xml.skip()?,
@@ -156,23 +175,39 @@ impl Reader<'_> {
 
         let port = Port::new(&item.attribute("port"), &item.attribute("protocol"));
         port.add_to(&mut host.reported);
+        self.has_description |= check.id == SCAN_INFORMATION;
         host.is_interrupted |= INTERRUPTIONS.contains(&&*check.id);
         host.has_login_problem |= LOGIN_PROBLEMS.contains(&&*check.id);
 
-        match item.attribute("severity").parse() {
-            Ok(0) => host.reported.informational += 1,
-            Ok(_) if host.are_remote.len() > HOST_RESULTS_MAX => {}
-            Ok(severity @ severity::LOW..=severity::CRITICAL) if is_check_id(&check.id) => {
-                host.are_remote.push(is_remote);
-                host.reported.results.push(ReportedResult {
-                    check: self.draft.check(check)?,
-                    severity,
-                    port: port.number,
-                    is_udp: port.is_udp,
-                    ..ReportedResult::default()
-                });
+        let severity = item.attribute("severity").parse().ok();
+        host.reported.informational += u64::from(severity == Some(0));
+        let severity = match severity {
+            Some(0) if audit.has_passed && !audit.rule.is_empty() => severity::LOW,
+            Some(0) => return Ok(()),
+            Some(severity @ severity::LOW..=severity::CRITICAL) if is_check_id(&check.id) => {
+                severity
             }
-            Ok(_) | Err(_) => host.has_unreadable_result = true,
+            Some(_) | None => {
+                host.has_unreadable_result = true;
+                return Ok(());
+            }
+        };
+
+        // One plugin tests all rules of an audit.
+        if !audit.rule.is_empty() {
+            check.id = format!("{}-{:08x}", check.id, digest(&audit.rule));
+            check.title = audit.rule;
+        }
+        if host.are_remote.len() <= HOST_RESULTS_MAX && is_check_id(&check.id) {
+            host.are_remote.push(is_remote);
+            host.reported.results.push(ReportedResult {
+                check: self.draft.check(check)?,
+                severity,
+                port: port.number,
+                is_udp: port.is_udp,
+                is_fixed: audit.has_passed,
+                ..ReportedResult::default()
+            });
         }
         Ok(())
     }
@@ -180,7 +215,7 @@ impl Reader<'_> {
     /// Reads lines such as `Thorough tests : no`.
     fn add_settings(&mut self, host: &mut Host, output: &str) {
         for (name, value) in output.lines().filter_map(|line| line.split_once(':')) {
-            let (name, value) = (name.trim(), value.trim());
+            let [name, value] = [name, value].map(str::trim);
             match name {
                 "Credentialed checks" => host.reported.is_authenticated |= value.starts_with("yes"),
                 "Scan type" => host.reported.is_by_agent = value.contains("Agent"),
@@ -204,11 +239,11 @@ impl Reader<'_> {
             self.draft.refuse_host(position, TOO_MANY_RESULTS);
         }
 
-        let has_logged_in = new.is_authenticated || new.is_by_agent;
+        let has_logged_in = new.is_authenticated;
         let mut has_local_result = false;
         for (result, is_remote) in new.results.iter().zip(&host.are_remote) {
-            let needs_login = has_logged_in && !is_remote;
-            has_local_result |= needs_login;
+            let needs_login = (has_logged_in || new.is_by_agent) && !is_remote;
+            has_local_result |= needs_login && !result.is_fixed;
             let result = ReportedResult {
                 needs_login,
                 ..*result
@@ -323,7 +358,7 @@ const OPTIONS: [(&str, &str); 5] = [
 
 const PORT_RANGES_MAX: usize = 4_096;
 
-const FILTERED: &str = "the report has no informational results, so a filter may hide others too, \
+const FILTERED: &str = "the report lacks informational results, so a filter may hide others too, \
     and it resolves only findings of the plugins in it: export the scan without a filter";
 const SUPERSEDED: &str = "the scan hides superseded patches, so it resolves no missing patch on a \
     host that lacks others: turn on \"Show missing patches that have been superseded\"";

@@ -52,6 +52,11 @@ pub(super) fn read(
         }
     };
 
+    if table.columns.is_none() && reports.all.is_empty() && ending.is_ok() {
+        return Err(Error::invalid(
+            "each line of the file is one cell: download the report again, and do not edit it",
+        ));
+    }
     table.is_damaged |= ending.is_err();
     reports.push(table.finish().finish(clock))?;
     ending.or_else(|stop| reports.stop(rows.position().line(), stop))
@@ -88,6 +93,7 @@ struct Table {
     /// Whether all dates can begin with the month, and with the day.
     orders: [bool; 2],
     has_ambiguous_date: bool,
+    is_in_footer: bool,
     is_damaged: bool,
 }
 
@@ -110,8 +116,8 @@ struct Host {
     time: BothMs,
     /// Of each result.
     times: Vec<BothMs>,
-    /// Rows that are neither weaknesses nor fixed ones.
-    has_gathered_information: bool,
+    /// Then no filter has selected some QIDs.
+    has_basic_information: bool,
     has_login_problem: bool,
 }
 
@@ -128,6 +134,7 @@ impl Table {
             hosts: Vec::new(),
             orders: [true; 2],
             has_ambiguous_date: false,
+            is_in_footer: false,
             is_damaged: false,
         }
     }
@@ -136,6 +143,17 @@ impl Table {
         if row.iter().all(|cell| cell.trim().is_empty()) {
             return Ok(());
         }
+        // The API marks where its rows end, and says there whether more are to be fetched.
+        let first = row.get(0).unwrap_or_default();
+        if first.starts_with("----") || self.is_in_footer {
+            self.is_in_footer = self.columns.is_some();
+            if first == TRUNCATED {
+                self.draft
+                    .warn("the API has sent only a part of the hosts: fetch the others too");
+            }
+            return Ok(());
+        }
+
         let Some(columns) = self.columns.take() else {
             self.columns = Columns::of(row.iter());
             self.add_title_row(row);
@@ -195,10 +213,15 @@ impl Table {
             return self.draft.omit(line, name.unwrap_or_default(), reason);
         }
 
-        let name = match get(Column::Address) {
-            "" => get(Column::Dns),
-            address => address,
-        };
+        // An agent lists all addresses of its host, the main one first.
+        let addresses = [Column::Address, Column::Ipv6].map(get);
+        let names = addresses
+            .iter()
+            .flat_map(|cell| cell.split([',', ';', ' ']));
+        let name = names
+            .chain([get(Column::Dns)])
+            .find(|name| !["", "-", "'-"].contains(name));
+        let name = name.unwrap_or_default();
         let Some(position) = self.host(name, line)? else {
             return Ok(());
         };
@@ -288,7 +311,7 @@ impl Table {
 
         let kind = get(Column::Type).to_lowercase();
         let is_information = kind == "ig" || kind.starts_with("info");
-        host.has_gathered_information |= is_information;
+        host.has_basic_information |= is_information && BASICS.contains(&get(Column::Qid));
         reported.informational += u64::from(is_information || is_fixed);
         if is_information {
             return Ok(());
@@ -386,7 +409,7 @@ impl Table {
                 result.needs_login &= reported.is_authenticated;
             }
             reported.is_authenticated &= !host.has_login_problem;
-            reported.is_complete &= host.has_gathered_information;
+            reported.is_complete &= host.has_basic_information;
             // Qualys retains the status until it has tested the same thing again.
             if has_status {
                 (reported.is_reached, reported.is_authenticated) = (true, true);
@@ -418,8 +441,8 @@ impl Table {
         if self.hosts.len() < self.scan.active_hosts {
             return Err("the file has fewer hosts than the scan has found");
         }
-        if !self.hosts.iter().any(|host| host.has_gathered_information) {
-            return Err("it has no rows of the type Information Gathered, and may be filtered");
+        if !self.hosts.iter().any(|host| host.has_basic_information) {
+            return Err("it lacks the usual rows of Information Gathered, and may be filtered");
         }
 
         let profile = if has_status { "" } else { &self.scan.profile };
@@ -472,6 +495,12 @@ fn severity_of(text: &str) -> Option<u32> {
 }
 
 const OPEN_TCP_SERVICES: &str = "82023";
+
+/// What Qualys gathers of nearly every host: its ports, names and system, and the scan's duration.
+const BASICS: [&str; 5] = [OPEN_TCP_SERVICES, "6", "45039", "45017", "45038"];
+
+/// The code of the API's warning about its limit of hosts.
+const TRUNCATED: &str = "1980";
 
 /// The QIDs that say that a login to Windows or Unix has worked, and that one has failed.
 const LOGINS: [&str; 2] = ["70053", "38307"];

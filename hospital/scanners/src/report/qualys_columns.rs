@@ -5,6 +5,7 @@ use csv::StringRecord;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Column {
     Address,
+    Ipv6,
     Network,
     Dns,
     NetBios,
@@ -65,13 +66,14 @@ impl Columns {
 }
 
 /// The names of each column in lower case, without blanks and punctuation; the best one first.
-const NAMES: [(Column, &str); 17] = [
+const NAMES: [(Column, &str); 18] = [
     (Column::Address, "ip ipaddress assetipv4 ipv4 hostip ipv6"),
+    (Column::Ipv6, "assetipv6 ipv6 ipv6address"),
     (Column::Network, "network networkid"),
     (Column::Dns, "dns dnsname hostname assetname"),
     (Column::NetBios, "netbios netbiosname"),
     (Column::Mac, "macaddress mac"),
-    (Column::Tracking, "trackingmethod"),
+    (Column::Tracking, "trackingmethod detectionsource"),
     (Column::Qid, "qid"),
     (Column::Title, "title vulntitle vulnerabilitytitle"),
     (Column::Status, "vulnstatus status"),

@@ -2,7 +2,7 @@
 
 use std::io::{BufReader, Read};
 
-use collector_api::v1::ReportedHost;
+use collector_api::v1::{ReportedHost, ReportedResult};
 use jiff::tz::TimeZone;
 
 use super::*;
@@ -36,7 +36,8 @@ fn lines(report: &Report) -> Vec<String> {
     let results = request.hosts.iter().flat_map(|host| {
         host.results.iter().map(|result| {
             let check = &request.checks[result.check as usize];
-            let (severity, port, cves) = (result.severity, result.port, check.cves.join(","));
+            let ReportedResult { severity, port, .. } = result;
+            let cves = check.cves.join(",");
             format!("{} {} {severity} {port} {cves}", host.address, check.id)
         })
     });
@@ -82,8 +83,8 @@ fn nessus_gives_results_and_counts_what_is_informational() {
 #[test]
 fn nessus_says_how_far_it_got_with_a_host() {
     let with = |plugin: u32, output: &str| {
-        let said = item(plugin, 0, 0, &[]).replace("Logged in with", output);
-        let items = [said, item(1, 3, 0, &[])];
+        let reported = item(plugin, 0, 0, &[]).replace("Logged in with", output);
+        let items = [reported, item(1, 3, 0, &[])];
         let tags = [("Credentialed_Scan", "true")];
         nessus("", &[host("10.7.0.9", SCANNED_MS, &tags, &items)])
     };
@@ -101,6 +102,36 @@ fn nessus_says_how_far_it_got_with_a_host() {
         lines(&read_one(&dead)),
         ["skipped 10.7.0.9 it did not answer"]
     );
+}
+
+#[test]
+fn an_export_of_some_plugins_and_an_agent_without_a_login_show_the_end_of_nothing() {
+    let selected = read_one(&two_hosts().replace("97833;", "19506;97833;"));
+    assert!(!selected.request.coverage.unwrap().has_other_checks);
+
+    let agent = item(19506, 0, 0, &[]).replace("Logged in", "Scan type : Unix Agent");
+    let agent = first_host(&nessus("", &[host("10.7.0.9", SCANNED_MS, &[], &[agent])]));
+    assert!(agent.is_by_agent && !agent.is_authenticated);
+}
+
+#[test]
+fn each_rule_of_an_audit_is_a_check() {
+    let rules = [
+        ("Lock the screen", 3, "FAILED"),
+        ("Log logins", 0, "PASSED"),
+    ];
+    let items = rules.map(|(rule, severity, result)| {
+        let more = format!(
+            "<cm:compliance-check-name>{rule}</cm:compliance-check-name>\
+             <cm:compliance-result>{result}</cm:compliance-result><solution>"
+        );
+        item(21157, severity, 0, &[]).replace("<solution>", &more)
+    });
+
+    let request = read_one(&nessus("", &[host("10.7.0.9", SCANNED_MS, &[], &items)])).request;
+    let results = request.hosts[0].results.iter();
+    let results = results.map(|it| (&*request.checks[it.check as usize].title, it.is_fixed));
+    assert!(results.eq([("Lock the screen", false), ("Log logins", true)]));
 }
 
 #[test]
@@ -295,6 +326,7 @@ fn a_filtered_or_cut_file_of_qualys_shows_the_end_of_nothing() {
     let whole = qualys();
     for text in [
         whole.replace(",Ig,", ",Vuln,"),
+        whole.replace("82023", "45515"),
         whole.replace("Finished", "Canceled"),
         whole[..whole.find("10.7.0.20").unwrap()].to_owned(),
         whole.replace("TLS,Practice,2,443,tcp,,", "TL"),
@@ -302,6 +334,21 @@ fn a_filtered_or_cut_file_of_qualys_shows_the_end_of_nothing() {
     ] {
         assert_eq!(read_one(&text).request.coverage, None, "{text}");
     }
+}
+
+#[test]
+fn the_marks_of_qualys_api_and_further_addresses_cost_no_row() {
+    let text = "----BEGIN_RESPONSE_BODY_CSV\nAsset IPV4,Asset IPV6,QID,Severity\n\
+        \"10.7.0.9,172.17.0.1\",,7,3\n,fd00::9,8,3\n\
+        ----END_RESPONSE_BODY_CSV\n----BEGIN_RESPONSE_FOOTER_CSV\nCODE,TEXT\n1980,limit\n";
+    let report = read_one(text);
+    assert_eq!(lines(&report), ["10.7.0.9 7 2 0 ", "fd00::9 8 2 0 "]);
+    assert!(
+        report
+            .warnings
+            .iter()
+            .any(|it| it.contains("only a part of the hosts"))
+    );
 }
 
 #[test]

@@ -37,7 +37,8 @@ impl Written {
         let on = |year: i16, month: i16, day: i16| {
             let year = if year < 100 { year + 2000 } else { year };
             let [hour, minute, second] = time;
-            let (month, day) = (month.try_into().ok()?, day.try_into().ok()?);
+            let month = month.try_into().ok()?;
+            let day = day.try_into().ok()?;
             DateTime::new(year, month, day, hour, minute, second, 0).ok()
         };
 

@@ -104,7 +104,7 @@ fn read_former(path: &Path, format: Format) -> Result<BTreeSet<IpNet>, Failure> 
 
     format.read(&String::from_utf8_lossy(&bytes)).ok_or_else(|| {
         let sentence = format!(
-            "{} is not a list that Ward has written in this format, so it is not replaced: name \
+            "{} is not a list as Ward has written it in this format, so it is not replaced: name \
              another file",
             path.display()
         );
@@ -118,7 +118,8 @@ fn problems(list: &Exclusions, snapshot: &Snapshot, format: Format) -> Vec<Strin
     let failures = notices
         .iter()
         .filter(|it| !matches!(it, Notice::NoCollector(_)));
-    let mut problems = Vec::from_iter(failures.map(ToString::to_string));
+    let mut problems =
+        Vec::from_iter(failures.map(|it| it.to_string().trim_end_matches('.').to_owned()));
 
     if !list.without_address.is_empty() {
         problems.push(format!(

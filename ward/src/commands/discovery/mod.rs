@@ -26,14 +26,14 @@ pub(crate) enum DiscoveryVerb {
     List(ListArguments),
     /// Send the collector files: a scanner's report, nmap's XML, or what a sensor has logged.
     ///
-    /// A host of a scanner's report is the device with its MAC address, or else the one that had its
-    /// IP address at the time of the scan. Its results become findings. The exit status is 1 if the
-    /// report has no host, or if any part of it is refused.
+    /// A host of a scanner's report is the device with its MAC address, or else the one that had
+    /// its IP address at the time of the scan. Its results become findings. The exit status is 1 if
+    /// no host is taken, or if any part of the report is refused.
     ///
     /// Records of logs may be wrapped by syslog or a log shipper, but fields renamed to ECS are not
-    /// read. Joined files must have one character set. Rows dated more than a day ahead are refused.
-    /// The exit status is 1 if a file is empty, has no known format, or has refused rows and no
-    /// taken one.
+    /// read. Joined files must have one character set. Rows dated more than a day ahead are
+    /// refused. The exit status is 1 if a file is empty, has no known format, or has refused rows
+    /// and no taken one.
     Import(ImportArguments),
     /// Write the addresses that a vulnerability scanner must not touch.
     ///

@@ -279,7 +279,7 @@ impl Output for Decided {
                 )
             }
             Outcome::Affected => "is answered: the advisory affects".to_owned(),
-            Outcome::NotAffected => "is answered: the advisory does not affect".to_owned(),
+            Outcome::NotAffected => "is answered: it does not affect".to_owned(),
             Outcome::AnotherProduct => {
                 "is answered: another product, in any version, on".to_owned()
             }

@@ -6,9 +6,9 @@ use common::time::date;
 use inventory::Row;
 
 use super::case::{Case, ended};
-use crate::evaluation::rules::forbidden_scan::was_scanned;
+use crate::evaluation::rules::forbidden_scan::is_scanned_since;
 use crate::evaluation::rules::scanner_result::records;
-use crate::scanned::Ending;
+use crate::host::scanned::{Ending, ScannedHost};
 
 pub(super) fn result(case: &Case<'_>, row: &Row, scanner: Scanner) -> Status {
     let results = records(case.input, row).flat_map(|host| &host.results);
@@ -26,6 +26,7 @@ pub(super) fn result(case: &Case<'_>, row: &Row, scanner: Scanner) -> Status {
                 let day = date(time_ms);
                 format!("{name}'s scan of {day} has looked for it, and has not found it.")
             }
+            Ending::OtherDevice => OTHER_DEVICE.to_owned(),
             Ending::Fixed(time_ms) => format!("{name} reports it as fixed on {}.", date(time_ms)),
         });
     ended(reason, "its result is no longer stored")
@@ -39,10 +40,20 @@ pub(super) fn forbidden_scan(case: &Case<'_>, row: &Row) -> Status {
         return Status::observed_now("It may now be scanned.");
     }
 
-    let reason = "A later scan of its network does not have it.";
-    let reason = was_scanned(case.input, row).then(|| reason.to_owned());
+    let is_corrected = records(case.input, row).any(ScannedHost::is_disowned);
+    let address = case
+        .evidence()
+        .and_then(|it| it.scanned_address.parse().ok());
+    let reason = if address.is_some_and(|it| is_scanned_since(case.input, it, case.former.since_ms))
+    {
+        Some("A later scan of its network does not have it.".to_owned())
+    } else {
+        is_corrected.then(|| OTHER_DEVICE.to_owned())
+    };
     ended(
         reason,
         "the scan is no longer stored, or no longer matched to it",
     )
 }
+
+const OTHER_DEVICE: &str = "Another device now has the MAC address of the scanned host.";

@@ -89,12 +89,13 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
         let assessed = assessed.or_insert_with_key(|products| assess(input, products));
         let reported = LazyCell::new(|| Reported::all(input, row));
         let own = assessed.matches.iter();
-        detections.extend(own.map(|found| detection(input, row, found, &reported)));
+        detections
+            .extend(own.map(|found| detection(input, row, found, (&reported, &assessed.ids))));
 
         let device = LazyCell::new(|| product::occurrence(row));
         for unrelated in answered.iter().filter(|(it, ..)| !assessed.covers(it)) {
             if affirmation(input, unrelated.1.subject(), &device).is_some() {
-                detections.push(detection(input, row, unrelated, &reported));
+                detections.push(detection(input, row, unrelated, (&reported, &assessed.ids)));
             }
         }
     }
@@ -283,7 +284,7 @@ fn detection<'a>(
     input: &Input<'a>,
     row: &'a Row,
     found: &Match,
-    reported: &[Reported<'_>],
+    (reported, advised_ids): (&[Reported<'_>], &HashSet<String>),
 ) -> Detection<'a> {
     let (assessment, advisory, Remedy { advice, fixable }, product) = found;
     let has_fix = !fixable.is_empty();
@@ -336,7 +337,7 @@ fn detection<'a>(
         title,
         severity: Scores::of(&advisory.vulnerabilities).severity(),
         why: why + &scanned.clause(),
-        evidence: scanned.evidence(),
+        evidence: scanned.evidence(advised_ids),
         remedy,
         since_ms: 0,
         advisory: Some(matched),

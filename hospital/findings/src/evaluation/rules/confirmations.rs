@@ -1,5 +1,7 @@
 //! The results of scanners that have a CVE of an advisory. Both are then one finding.
 
+use std::collections::HashSet;
+
 use advisories::{Assessment, Verdict};
 use collector_api::finding::{ADVISORY, QUESTION};
 use collector_api::v1::{Evidence, FindingAdvisory, Occurrence};
@@ -10,6 +12,7 @@ use super::scanner_result::Reported;
 use crate::decision::Outcome;
 use crate::evaluation::detection::Input;
 use crate::evaluation::product;
+use crate::severity::Severity;
 
 pub(super) struct Confirmations<'a, 'b>(Vec<&'b Reported<'a>>);
 
@@ -60,10 +63,16 @@ impl<'a, 'b> Confirmations<'a, 'b> {
         format!("; {}", first_of(&clauses, CHECKS_SHOWN))
     }
 
-    pub(super) fn evidence(&self) -> Option<Evidence> {
+    /// `advised_ids` are the CVEs of all advisories about the device. A check with others is a
+    /// finding of its own too, and may have its severity from those.
+    pub(super) fn evidence(&self, advised_ids: &HashSet<String>) -> Option<Evidence> {
+        let merged = self.0.iter().filter(|it| it.has_only(advised_ids));
+        let severity = merged.map(|reported| reported.severity()).max();
+
         let checks = self.0.iter().map(|reported| reported.subject.to_owned());
         (!self.is_empty()).then(|| Evidence {
             scanner_checks: checks.collect(),
+            scanner_severity: severity.map_or("", Severity::as_str).to_owned(),
             ..Evidence::default()
         })
     }

@@ -11,8 +11,9 @@ use common::time::date;
 use inventory::Row;
 
 use super::evidence::detection;
-use crate::evaluation::detection::{Detection, Input};
-use crate::scanned::{Check, CheckResult, ScannedHost};
+use crate::evaluation::detection::{Detection, Input, ScannedCves};
+use crate::host::scanned::{Check, CheckResult, ScannedHost};
+use crate::severity::Severity;
 
 /// The current results of one check on a device, on all its ports.
 pub(super) struct Reported<'a> {
@@ -55,7 +56,11 @@ pub(in crate::evaluation) fn detect<'a>(
                     others.cloned().collect()
                 }
             };
-            detections.push(reported.detection(row, vulnerabilities));
+            let cves = ScannedCves {
+                is_whole: vulnerabilities.len() == all.len(),
+                vulnerabilities,
+            };
+            detections.push(reported.detection(row, cves));
         }
     }
     detections
@@ -98,6 +103,15 @@ impl<'a> Reported<'a> {
         cves.any(|cve| self.check.cves.binary_search(cve).is_ok())
     }
 
+    pub(super) fn has_only(&self, cves: &HashSet<String>) -> bool {
+        self.check.cves.iter().all(|cve| cves.contains(cve))
+    }
+
+    pub(super) fn severity(&self) -> Severity {
+        let worst = self.results.iter().map(|result| result.severity).max();
+        worst.expect("a check is reported only with a result")
+    }
+
     /// When people could first have seen it in Ward.
     pub(super) fn stored_ms(&self) -> u64 {
         let times = self.results.iter().map(|result| result.stored_ms);
@@ -117,7 +131,8 @@ impl<'a> Reported<'a> {
             Some(0) | None => String::new(),
         };
 
-        let (name, noun) = (self.scanner.name(), self.scanner.check_noun());
+        let name = self.scanner.name();
+        let noun = self.scanner.check_noun();
         format!("{name} found it{on_ports}{on_day} ({noun} {})", self.id())
     }
 
@@ -125,11 +140,7 @@ impl<'a> Reported<'a> {
         Scanner::of_subject(self.subject).map_or("", |(_, id)| id)
     }
 
-    fn detection<'r>(
-        &self,
-        row: &'r Row,
-        vulnerabilities: Arc<[FindingVulnerability]>,
-    ) -> Detection<'r> {
+    fn detection<'r>(&self, row: &'r Row, cves: ScannedCves) -> Detection<'r> {
         let name = self.scanner.name();
         let title = match &*self.check.title {
             "" => format!("{name}'s {} {}", self.scanner.check_noun(), self.id()),
@@ -140,8 +151,6 @@ impl<'a> Reported<'a> {
             solution => format!("{REMEDY} {name} advises: {solution}"),
         };
 
-        let severity = self.results.iter().map(|result| result.severity).max();
-        let severity = severity.expect("a check is reported only with a result");
         let found = self.results.iter().map(|result| result.found_ms);
         Detection {
             subject: self.subject.to_owned(),
@@ -150,8 +159,8 @@ impl<'a> Reported<'a> {
                 scanner_checks: vec![self.subject.to_owned()],
                 ..Evidence::default()
             }),
-            scanned: Some(vulnerabilities),
-            ..detection(row, severity, (&title, &remedy), self.clause())
+            scanned: Some(cves),
+            ..detection(row, self.severity(), (&title, &remedy), self.clause())
         }
     }
 }

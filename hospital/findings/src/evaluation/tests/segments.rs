@@ -191,6 +191,8 @@ fn a_segment_takes_the_place_of_past_ward_and_its_findings_wait_while_it_is_unre
 #[test]
 fn an_unused_entry_an_old_scan_and_a_port_without_an_entry_are_findings() {
     let mut ward = Ward::new();
+    let declared = &mut ward.site.snapshot.rows[0].declared;
+    declared.set(Field::Scanning, "allowed");
     ward.allow("out", "443", 0);
     ward.watch(30);
     assert_eq!(ward.history(), "");

@@ -9,6 +9,6 @@ mod result;
 mod scans;
 
 pub use self::coverage::{Coverage, Gap};
-pub use self::record::{Comparison, Owner, ScannedHost};
+pub use self::record::{Comparison, Key, Owner, ScannedHost};
 pub use self::result::{CheckResult, Conditions, Ending};
-pub use self::scans::{Check, DeclaredAddress, Key, Scans};
+pub use self::scans::{Check, DeclaredAddress, Scans};

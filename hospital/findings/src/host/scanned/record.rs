@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::{Coverage, Gap};
 use super::result::{CheckResult, Ending};
-use super::scans::Key;
 
 /// It is stored as JSON under these names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +20,8 @@ pub struct ScannedHost {
     pub macs: Vec<String>,
     /// `None` for an unknown host.
     pub owner: Option<Owner>,
+    /// Whether several devices had its MAC addresses. It stays unknown when one of them leaves.
+    pub is_ambiguous: bool,
     /// The latest scan; 0 if its report had no time.
     pub scanned_ms: u64,
     /// The latest scan that has sent it packets, and when the collector got that; or zeros.
@@ -30,6 +31,9 @@ pub struct ScannedHost {
     /// By check and port.
     pub results: Vec<CheckResult>,
 }
+
+/// The id of the device, which is empty for an unknown host; the scanner; and the address.
+pub type Key = (String, Scanner, IpAddr);
 
 /// A device, and not a later one with its id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +57,34 @@ impl ScannedHost {
 
     pub fn current_results(&self) -> impl Iterator<Item = &CheckResult> {
         self.results.iter().filter(|result| result.is_current())
+    }
+
+    /// A report may list all that was ever fixed, and every rule of an audit that has passed.
+    #[must_use]
+    pub fn without_ended(mut self) -> Self {
+        self.results.retain(CheckResult::is_current);
+        self
+    }
+
+    /// What is left with a device when the host has turned out to be another.
+    #[must_use]
+    pub fn disowned(&self) -> Self {
+        let results = self.results.iter().map(|result| CheckResult {
+            ending: Some(Ending::OtherDevice),
+            ..result.clone()
+        });
+        Self {
+            macs: Vec::new(),
+            scanned_ms: 0,
+            probed_ms: (0, 0),
+            results: results.collect(),
+            owner: self.owner.clone(),
+            ..*self
+        }
+    }
+
+    pub fn is_disowned(&self) -> bool {
+        (self.scanned_ms, self.probed_ms.0) == (0, 0) && self.current_results().next().is_none()
     }
 
     pub fn shares_mac_with(&self, other: &Self) -> bool {

@@ -8,7 +8,7 @@ use collector_api::limits::{REPORT_HOSTS_MAX, SCAN_RESULTS_MAX};
 use collector_api::scan::Scanner;
 use serde::{Deserialize, Serialize};
 
-use super::record::ScannedHost;
+use super::record::{Key, ScannedHost};
 
 /// A copy shares the records, so a change is made on one and then replaces the whole.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,9 +19,6 @@ pub struct Scans {
     /// The cluster has only the present ones.
     pub declared: Arc<Vec<DeclaredAddress>>,
 }
-
-/// The id of the device, which is empty for an unknown host; the scanner; and the address.
-pub type Key = (String, Scanner, IpAddr);
 
 /// As the latest scan describes it. It is stored as JSON under these names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

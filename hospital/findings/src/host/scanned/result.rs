@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::host::Transport;
+use crate::host::port::Transport;
 use crate::severity::Severity;
 
 /// It is stored as JSON under these names. One that has ended is retained, so that an older report
@@ -45,6 +45,8 @@ pub enum Ending {
     NotFound(u64),
     /// The scanner says so.
     Fixed(u64),
+    /// It was never this device's. Any report of it counts for more.
+    OtherDevice,
 }
 
 impl CheckResult {
@@ -90,6 +92,7 @@ impl Ending {
     pub fn time_ms(self) -> u64 {
         match self {
             Self::NotFound(time_ms) | Self::Fixed(time_ms) => time_ms,
+            Self::OtherDevice => 0,
         }
     }
 }

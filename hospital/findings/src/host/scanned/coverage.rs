@@ -4,9 +4,10 @@ use std::collections::HashSet;
 
 use collector_api::scan::Scanner;
 use collector_api::v1::{ImportScanReportRequest, ReportedHost, ScanCoverage};
+use common::time::is_future;
 
 use super::result::CheckResult;
-use crate::host::Transport;
+use crate::host::port::Transport;
 use crate::severity::Severity;
 
 /// What one report has looked for.
@@ -15,12 +16,14 @@ pub struct Coverage<'a> {
     plugins: HashSet<u32>,
     /// The ids of the checks that have found something on any host.
     finding_checks: HashSet<&'a str>,
+    now_ms: u64,
 }
 
 /// Why a scan does not show the end of a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Gap {
     Undated,
+    Future,
     Report,
     NotReached,
     Interrupted,
@@ -32,7 +35,7 @@ pub enum Gap {
 }
 
 impl<'a> Coverage<'a> {
-    pub fn of(report: &'a ImportScanReportRequest) -> Self {
+    pub fn of(report: &'a ImportScanReportRequest, now_ms: u64) -> Self {
         let results = report.hosts.iter().flat_map(|host| &host.results);
         let positions = results
             .filter(|it| !it.is_fixed)
@@ -44,6 +47,7 @@ impl<'a> Coverage<'a> {
             stated,
             plugins: stated.iter().flat_map(|it| &it.plugins).copied().collect(),
             finding_checks: checks.map(|check| &*check.id).collect(),
+            now_ms,
         }
     }
 
@@ -62,6 +66,7 @@ impl<'a> Coverage<'a> {
 
         let gaps = [
             (host.time_ms == 0, Gap::Undated),
+            (is_future(host.time_ms, self.now_ms), Gap::Future),
             (!host.is_reached, Gap::NotReached),
             (!host.is_complete || has_failed, Gap::Interrupted),
             (needed.needs_login && !host.is_authenticated, Gap::NoLogin),
@@ -107,9 +112,12 @@ impl Gap {
     pub fn reason(self) -> &'static str {
         match self {
             Self::Undated => "the report has no time",
+            Self::Future => "the report's time is in the future",
             Self::Report => "the report does not show what the scan has looked for",
             Self::NotReached => "no port of the host has answered",
-            Self::Interrupted => "the scan of the host, or the check, has not run to its end",
+            Self::Interrupted => {
+                "the host's scan or the check has not run to its end, or ports stopped answering"
+            }
             Self::NoLogin => "they were found after a login, and this scan had none that worked",
             Self::Filter => "the report's filter may hide them",
             Self::Check => "this scan may not have run their checks",
