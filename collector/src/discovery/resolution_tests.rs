@@ -9,7 +9,7 @@ use findings::evaluation::testing::{
     Site, assert_resolved, assert_unresolved, device, devices, direct,
 };
 use findings::host::{StoredHost, StoredHosts};
-use inventory::State;
+use inventory::{Field, State};
 use serde_json::json;
 
 use super::import::{Import, Known};
@@ -47,6 +47,7 @@ impl Network {
         let site = &mut self.site;
         site.elapsed_ms += days * DAY_MS;
         let mut row = device("ct-1", |_| {});
+        row.declared.set(Field::Criticality, "diagnostic");
         row.hosts = list(
             &self.observations,
             &Default::default(),

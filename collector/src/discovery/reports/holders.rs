@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 
 use collector_api::fact;
 use findings::host::scanned::{DeclaredAddress, Owner, ScannedHost};
@@ -28,9 +29,12 @@ struct Holder {
 
 /// A time in which a device had an address.
 struct Period<'a> {
+    /// Empty for an unknown host.
     device_id: &'a str,
     since_ms: u64,
     until_ms: u64,
+    /// The times within these in which it had another address.
+    gaps: Vec<RangeInclusive<u64>>,
     /// How much earlier and later it has had it too, unless another device is known to have.
     lead_ms: u64,
     trail_ms: u64,
@@ -78,7 +82,10 @@ impl<'a> Holders<'a> {
         let mut periods = HashMap::<_, Vec<_>>::new();
         let seen = observations.devices.iter();
         let observed = seen.flat_map(|(id, device)| Period::observed(id, device));
-        for (address, period) in addresses.iter().map(Period::declared).chain(observed) {
+        let scanned = observations.scans.hosts.values();
+        let scanned = scanned.filter_map(|host| Period::scanned(host, &by_mac));
+        let declared = addresses.iter().map(Period::declared);
+        for (address, period) in declared.chain(observed).chain(scanned) {
             periods.entry(address).or_default().push(period);
         }
         Self {
@@ -137,24 +144,28 @@ impl<'a> Holders<'a> {
             return Err("the report has no time, and no device has its MAC address");
         }
         let periods = self.periods.get(&host.address);
-        let periods = periods.ok_or("no device has its IP or MAC address")?;
+        let periods = periods.ok_or(NO_DEVICE)?;
 
-        let mut at_the_time = Vec::from_iter(periods.iter().filter(|it| it.contains(time_ms)));
+        let of_devices = || periods.iter().filter(|it| !it.device_id.is_empty());
+        let mut at_the_time = Vec::from_iter(of_devices().filter(|it| it.contains(time_ms)));
         if at_the_time.is_empty() {
-            let has_had_it = |id: &str| {
-                periods
-                    .iter()
-                    .any(|it| it.device_id != id && it.since_ms <= time_ms)
-            };
-            let is_next = |it: &Period<'_>| it.is_soon_after(time_ms) && !has_had_it(it.device_id);
-            at_the_time.extend(
-                periods
-                    .iter()
-                    .filter(|it| it.is_just_before(time_ms) || is_next(it)),
-            );
+            // The last one that was seen there, unless that is an unknown host.
+            let before = periods.iter().filter(|it| it.until_ms < time_ms);
+            let last = before.max_by_key(|it| it.until_ms);
+            at_the_time.extend(last.filter(|it| it.is_just_before(time_ms)));
+
+            let has_had_it =
+                |id: &str| of_devices().any(|it| it.device_id != id && it.since_ms <= time_ms);
+            let is_next = |it: &&Period<'_>| it.is_soon_after(time_ms) && !has_had_it(it.device_id);
+            at_the_time.extend(of_devices().filter(is_next));
         }
 
-        let period = at_the_time.first().ok_or(ANOTHER_TIME)?;
+        let why_none = if of_devices().next().is_some() {
+            ANOTHER_TIME
+        } else {
+            NO_DEVICE
+        };
+        let period = at_the_time.first().ok_or(why_none)?;
         if at_the_time
             .iter()
             .any(|other| other.device_id != period.device_id)
@@ -178,6 +189,7 @@ impl<'a> Period<'a> {
             device_id: &declared.device_id,
             since_ms: declared.since_ms,
             until_ms: declared.until_ms.unwrap_or(u64::MAX),
+            gaps: Vec::new(),
             lead_ms: ADDRESS_MATCH_MS,
             trail_ms: 0,
             reason: "its route named this address at the time",
@@ -188,25 +200,60 @@ impl<'a> Period<'a> {
     /// The present address is the first.
     fn observed(id: &'a str, device: &'a Device) -> impl Iterator<Item = (IpAddr, Self)> {
         let facts = device.facts.iter().filter(|it| it.name == fact::ADDRESS);
-        facts.enumerate().filter_map(move |(position, seen)| {
-            let (until_ms, trail_ms) = match position {
-                0 => (seen.last_seen_ms.max(device.last_seen_ms), ADDRESS_MATCH_MS),
-                _ => (seen.last_seen_ms, 0),
-            };
-            let period = Self {
-                device_id: id,
-                since_ms: seen.first_seen_ms,
-                until_ms,
-                lead_ms: OBSERVED_ADDRESS_LEAD_MS,
-                trail_ms,
-                reason: "a gateway saw it at this address at the time",
-            };
-            Some((seen.value.parse().ok()?, period))
-        })
+        facts
+            .clone()
+            .enumerate()
+            .filter_map(move |(position, seen)| {
+                let (until_ms, trail_ms) = match position {
+                    0 => (seen.last_seen_ms.max(device.last_seen_ms), ADDRESS_MATCH_MS),
+                    _ => (seen.last_seen_ms, 0),
+                };
+                let gaps = facts.clone().filter(|other| {
+                    seen.first_seen_ms < other.first_seen_ms
+                        && other.last_seen_ms < seen.last_seen_ms
+                });
+                let period = Self {
+                    gaps: gaps.map(|it| it.first_seen_ms..=it.last_seen_ms).collect(),
+                    device_id: id,
+                    since_ms: seen.first_seen_ms,
+                    until_ms,
+                    lead_ms: OBSERVED_ADDRESS_LEAD_MS,
+                    trail_ms,
+                    reason: "a gateway saw it at this address at the time",
+                };
+                Some((seen.value.parse().ok()?, period))
+            })
+    }
+
+    /// An earlier scan has found a MAC address there: a device's, or that of another host.
+    fn scanned(
+        host: &'a ScannedHost,
+        by_mac: &HashMap<String, BTreeSet<&str>>,
+    ) -> Option<(IpAddr, Self)> {
+        let device_id = host.owner.as_ref().map_or("", |owner| &owner.id);
+        let mut owners = host.macs.iter().filter_map(|mac| by_mac.get(mac));
+        let is_identified = host.owner.is_none() || owners.any(|ids| ids.contains(device_id));
+
+        let period = Self {
+            device_id,
+            since_ms: host.scanned_ms,
+            until_ms: host.scanned_ms,
+            gaps: Vec::new(),
+            lead_ms: 0,
+            trail_ms: if host.owner.is_some() {
+                ADDRESS_MATCH_MS
+            } else {
+                0
+            },
+            reason: "another scan has just found its MAC address at this address",
+        };
+        (is_identified && !host.macs.is_empty() && !host.has_former_macs)
+            .then_some((host.address, period))
     }
 
     fn contains(&self, time_ms: u64) -> bool {
         (self.since_ms..=self.until_ms).contains(&time_ms)
+            && !self.gaps.iter().any(|gap| gap.contains(&time_ms))
     }
 
     fn is_soon_after(&self, time_ms: u64) -> bool {
@@ -218,5 +265,6 @@ impl<'a> Period<'a> {
     }
 }
 
+const NO_DEVICE: &str = "no device has its IP or MAC address";
 const ANOTHER_TIME: &str = "a device had its address, but not at the time of the scan: declare the device's MAC address, \
      or scan again";

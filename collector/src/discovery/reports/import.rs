@@ -1,6 +1,6 @@
 //! Adds one report to the stored scans, and accounts for each of its hosts.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use common::error::Error;
 use common::networks::parse_network;
 use common::text::counted;
 use common::time::is_future;
-use findings::host::scanned::{Comparison, Coverage, Key, ScannedHost, Scans};
+use findings::host::scanned::{Comparison, Coverage, Gap, Key, ScannedHost, Scans};
 use findings::host::{Host, Sighting};
 use inventory::Declared;
 
@@ -29,8 +29,8 @@ struct Import<'a> {
     observations: &'a Observations,
     holders: Holders<'a>,
     coverage: Coverage<'a>,
-    /// All of the report.
-    addresses: HashSet<IpAddr>,
+    /// All of the report, each with the id of its device.
+    addresses: HashMap<IpAddr, String>,
     scans: Scans,
     changes: Changes,
     summary: ScanSummary,
@@ -54,13 +54,20 @@ pub(crate) fn import(
 
     let scans = owners::follow(observations, declared, now_ms);
     let declared_addresses = Arc::clone(&scans.declared);
-    let addresses = request
-        .hosts
-        .iter()
-        .filter_map(|it| it.address.parse().ok());
+    let holders = Holders::new(declared, &declared_addresses, observations, now_ms);
+    let records = Vec::from_iter(request.hosts.iter().map(|host| {
+        let mut record = report.record(host)?;
+        let reason;
+        (record.owner, reason) = holders.find(&record);
+        record.is_ambiguous = holders.with_mac(&record).len() > 1;
+        Ok((record, reason))
+    }));
+
+    let addresses = records.iter().flatten();
+    let addresses = addresses.map(|(record, _)| (record.address, record.key().0));
     let mut import = Import {
         observations,
-        holders: Holders::new(declared, &declared_addresses, observations, now_ms),
+        holders,
         coverage: Coverage::of(request, now_ms),
         addresses: addresses.collect(),
         scans,
@@ -72,18 +79,17 @@ pub(crate) fn import(
     };
 
     let mut omitted = Vec::new();
-    for host in &request.hosts {
-        let taken = match report.record(host) {
-            Ok(record) if is_requested(record.address) => import.add(record, host),
+    for (host, record) in request.hosts.iter().zip(records) {
+        let taken = match record {
+            Ok((record, reason)) if is_requested(record.address) => {
+                import.add(record, host, reason)
+            }
             Ok(_) => Err((SKIPPED, "it is outside of --network")),
             Err(reason) => Err((REFUSED, reason)),
         };
         omitted.extend(taken.err().map(|omission| omitted_row(host, omission)));
     }
 
-    if request.hosts.iter().any(|it| is_future(it.time_ms, now_ms)) {
-        import.warnings.insert(FUTURE.to_owned());
-    }
     import.add_checks(&report);
     import.limit()?;
     Ok(import.finish(&report, omitted))
@@ -96,10 +102,8 @@ impl Import<'_> {
         &mut self,
         mut scan: ScannedHost,
         reported: &ReportedHost,
+        reason: &str,
     ) -> Result<(), (&'static str, &'static str)> {
-        let reason;
-        (scan.owner, reason) = self.holders.find(&scan);
-        scan.is_ambiguous = self.holders.with_mac(&scan).len() > 1;
         let unknown = (String::new(), scan.scanner, scan.address);
         let stored = self.scans.hosts.get(&unknown);
         let has_later = stored.is_some_and(|stored| stored.scanned_ms > scan.scanned_ms);
@@ -107,6 +111,9 @@ impl Import<'_> {
             return Err((SKIPPED, "it is no device, and a later scan of it is stored"));
         }
 
+        if is_future(reported.time_ms, scan.stored_ms) {
+            self.warnings.insert(FUTURE.to_owned());
+        }
         let results = reported.results.iter().filter(|it| !it.is_fixed).count() as u64;
         self.summary.results += results;
         self.summary.informational += reported.informational;
@@ -141,6 +148,7 @@ impl Import<'_> {
     fn add_to_device(&mut self, scan: ScannedHost, reported: &ReportedHost) {
         let key = self.interface_of(&scan);
         let stored = key.and_then(|key| self.scans.remove(&key));
+        self.count_other_interfaces(&scan);
         let Some(mut record) = stored else {
             return self.scans.insert(scan.without_ended());
         };
@@ -154,7 +162,10 @@ impl Import<'_> {
 
         // Its former address would be listed as an unknown host.
         let host = self.observations.hosts.get(&former_address);
-        if former_address != record.address && host.is_some_and(Host::is_only_of_scanners) {
+        if !self.addresses.contains_key(&former_address)
+            && former_address != record.address
+            && host.is_some_and(Host::is_only_of_scanners)
+        {
             self.changes.removed_hosts.push(former_address);
         }
         self.scans.insert(record);
@@ -170,11 +181,28 @@ impl Import<'_> {
         let may_have_moved = |stored: &&Arc<ScannedHost>| {
             stored.scanner == scan.scanner
                 && stored.address.is_ipv4() == scan.address.is_ipv4()
-                && !self.addresses.contains(&stored.address)
+                && self.addresses.get(&stored.address) != Some(&key.0)
                 && !self.holders.is_other_interface(stored, scan)
         };
         let stored = self.scans.of(&key.0).filter(may_have_moved);
         Some(stored.max_by_key(|stored| stored.scanned_ms)?.key())
+    }
+
+    /// The results of the device's other records stay, which people must learn.
+    fn count_other_interfaces(&mut self, scan: &ScannedHost) {
+        let (id, ..) = scan.key();
+        let others = self.scans.of(&id).filter(|stored| {
+            stored.scanner == scan.scanner && self.addresses.get(&stored.address) != Some(&id)
+        });
+
+        let count = others.flat_map(|stored| stored.current_results()).count() as u64;
+        if count > 0 {
+            *self
+                .comparison
+                .unconfirmed
+                .entry(Gap::OtherAddress)
+                .or_default() += count;
+        }
     }
 
     /// Makes the host one of those that are listed, and notes that its network was scanned.

@@ -319,7 +319,13 @@ fn the_scan_of_one_interface_ends_nothing_of_another() {
     from.push("10.9.0.9".to_owned());
 
     hospital.scan(host(ADDRESS, ago(9), &[], &smb(&[])));
-    hospital.scan(host("10.9.0.9", ago(1), &[], &[]));
+    let other = hospital.import(&nessus("", &[host("10.9.0.9", ago(1), &[], &[])]));
+    assert!(
+        other.scan.unwrap().unconfirmed[0]
+            .reason
+            .contains("another address")
+    );
+    hospital.evaluate();
     assert_eq!(hospital.lines(), ["ct-1 nessus:1"]);
 
     // Without routes, only a report that has both addresses shows that they are two.
@@ -475,6 +481,46 @@ fn an_acceptance_ends_when_the_check_gains_a_cve() {
     assert!(
         history.contains("reopened") && history.contains("gained a CVE"),
         "{history}"
+    );
+}
+
+#[test]
+fn results_end_also_where_dhcp_has_exchanged_addresses() {
+    let mut hospital = Hospital::new();
+    hospital.enroll("mr-1", &[(Field::Mac, MAC[0].1)]);
+    hospital.scan(host("10.8.0.1", ago(9), &MAC, &smb(&[])));
+
+    let laptop = host("10.8.0.1", ago(1), &[], &[]);
+    hospital.import(&nessus("", &[laptop, host("10.8.0.2", ago(1), &MAC, &[])]));
+    assert_resolved(&hospital.evaluate(), "has not found it");
+}
+
+#[test]
+fn the_last_one_that_was_seen_at_an_address_counts() {
+    let mut hospital = Hospital::new();
+    hospital.enroll("mr-1", &[(Field::Mac, MAC[0].1)]);
+    let seen = |value: &str, first_ms, last_ms| ObservedFact {
+        name: collector_api::fact::ADDRESS.to_owned(),
+        value: value.to_owned(),
+        first_seen_ms: first_ms,
+        last_seen_ms: last_ms,
+        ..ObservedFact::default()
+    };
+    let device = hospital.observations.devices.entry("ct-1".to_owned());
+    device.or_default().facts = vec![
+        seen("10.8.0.1", ago(30), ago(1)),
+        seen("10.8.0.2", ago(20), ago(10)),
+    ];
+
+    assert_eq!(hospital.holder("10.8.0.1", ago(15), &[]), "");
+    assert_eq!(
+        hospital.holder("10.8.0.1", ago(1) + 2 * HOUR_MS, &[]),
+        "ct-1"
+    );
+    hospital.scan(host("10.8.0.1", ago(1) + HOUR_MS, &MAC, &[]));
+    assert_eq!(
+        hospital.holder("10.8.0.1", ago(1) + 2 * HOUR_MS, &[]),
+        "mr-1"
     );
 }
 

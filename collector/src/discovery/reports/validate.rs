@@ -92,6 +92,7 @@ impl<'a> Report<'a> {
             scanner: self.scanner,
             address: address.to_canonical(),
             macs,
+            has_former_macs: false,
             owner: None,
             is_ambiguous: false,
             scanned_ms,

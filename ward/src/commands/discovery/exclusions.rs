@@ -1,7 +1,6 @@
 //! `ward discovery exclusions`.
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
@@ -95,13 +94,14 @@ pub(super) async fn run(
 
 /// What the file excludes now. One with somebody else's rules is not replaced.
 fn read_former(path: &Path, format: Format) -> Result<BTreeSet<IpNet>, Failure> {
-    let bytes = match std::fs::read(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        read => {
-            read.map_err(|error| Failure::io(format!("cannot read {}", path.display()), &error))?
-        }
-    };
+    // `OutFile` refuses a device or a pipe, which may never end.
+    if !path.is_file() {
+        return Ok(BTreeSet::new());
+    }
 
+    let bytes = std::fs::read(path);
+    let bytes =
+        bytes.map_err(|error| Failure::io(format!("cannot read {}", path.display()), &error))?;
     format.read(&String::from_utf8_lossy(&bytes)).ok_or_else(|| {
         let sentence = format!(
             "{} is not a list as Ward has written it in this format, so it is not replaced: name \

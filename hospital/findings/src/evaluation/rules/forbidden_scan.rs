@@ -69,12 +69,18 @@ pub(super) fn detect<'a>(input: &Input<'a>) -> Vec<Detection<'a>> {
     detections.collect()
 }
 
-/// Whether a tool has scanned the network of an address since that time.
+/// Whether a tool has scanned the network of an address since that time, and not the address.
 pub(in crate::evaluation) fn is_scanned_since(
     input: &Input<'_>,
     address: IpAddr,
     time_ms: u64,
 ) -> bool {
+    let own = input.hosts.by_address.get(&address);
+    let own_ms = own.map_or(0, |stored| {
+        stored.host.scanned_ms().max(stored.host.probed_ms)
+    });
+    let time_ms = time_ms.max(own_ms);
+
     let networks = [network(address)];
     let mut hosts = input.hosts.within(&networks);
     hosts.any(|(_, stored)| stored.host.scanned_ms() > time_ms + SCAN_MS)

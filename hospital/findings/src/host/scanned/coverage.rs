@@ -32,6 +32,7 @@ pub enum Gap {
     Check,
     Options,
     Port,
+    OtherAddress,
 }
 
 impl<'a> Coverage<'a> {
@@ -123,6 +124,7 @@ impl Gap {
             Self::Check => "this scan may not have run their checks",
             Self::Options => "they were found with options such as thorough tests",
             Self::Port => "this scan may not have tested their ports",
+            Self::OtherAddress => "they were found at another address of the device",
         }
     }
 }

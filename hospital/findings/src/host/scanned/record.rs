@@ -15,9 +15,11 @@ use super::result::{CheckResult, Ending};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScannedHost {
     pub scanner: Scanner,
-    /// As the latest scan has found them.
+    /// As the latest scan has found it.
     pub address: IpAddr,
     pub macs: Vec<String>,
+    /// Whether `macs` are from an earlier scan, since the latest has found none.
+    pub has_former_macs: bool,
     /// `None` for an unknown host.
     pub owner: Option<Owner>,
     /// Whether several devices had its MAC addresses. It stays unknown when one of them leaves.
@@ -134,6 +136,7 @@ impl ScannedHost {
     pub fn merge(&mut self, other: Self) {
         if other.scanned_ms >= self.scanned_ms {
             (self.address, self.scanned_ms) = (other.address, other.scanned_ms);
+            self.has_former_macs = other.has_former_macs || other.macs.is_empty();
             if !other.macs.is_empty() {
                 self.macs = other.macs;
             }
