@@ -21,7 +21,7 @@ use super::vlans::Vlans;
 use crate::host::StoredHosts;
 use crate::in_force::Decisions;
 use crate::patch::PatchState;
-use crate::severity::{Rating, Severity};
+use crate::severity::Severity;
 
 pub struct Input<'a> {
     pub snapshot: &'a Snapshot,
@@ -114,14 +114,6 @@ pub(crate) struct Question {
 impl Detection<'_> {
     pub(crate) fn question(&self) -> Option<&Question> {
         self.advisory.as_ref()?.question.as_ref()
-    }
-
-    pub(crate) fn rating(&self) -> Rating {
-        if self.vulnerabilities().iter().any(|it| it.known_exploited) {
-            Rating::Exploited
-        } else {
-            Rating::Of(self.severity)
-        }
     }
 
     pub(crate) fn vulnerabilities(&self) -> &[FindingVulnerability] {

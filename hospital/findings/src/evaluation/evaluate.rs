@@ -1,6 +1,5 @@
 //! One evaluation: runs the rules, applies decisions, and compares the result with the register.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use advisories::Verdict;
@@ -12,6 +11,7 @@ use common::time::{DAY_MS, date_and_minute};
 use inventory::Row;
 use inventory::phrases::make;
 
+use super::capacity::Capacity;
 use super::describe::describe;
 use super::detection::{Detection, Detections, Input};
 use super::inherited_patches::InheritedPatches;
@@ -22,11 +22,8 @@ use super::rules::advisory::Successor;
 use super::transition::{Detected, Step, advance, resolve};
 use super::{identities, product, rating, released_questions, resolution, rules};
 use crate::decision::Outcome;
-use crate::limits::{
-    OCCURRENCES_MAX, OCCURRENCES_RESERVED, OCCURRENCES_SEVERE, RESOLVED_RETENTION_MS,
-};
+use crate::limits::{OCCURRENCES_MAX, RESOLVED_RETENTION_MS};
 use crate::patch::Patches;
-use crate::severity::{Rating, Severity};
 use inventory::software_version::same_version;
 
 /// Returns what has changed since `register` was stored.
@@ -59,7 +56,9 @@ pub fn evaluate(
         last_number: register.last_number,
         update: Update::default(),
     };
-    let mut detected = detect(input);
+    let mut capacity = Capacity::new(register, evaluation.free);
+    let mut detected = detect(input, &mut capacity);
+    evaluation.update.dropped = capacity.dropped;
     released_questions::retain_numbers(register, input, &mut detected);
     for entry in entries {
         let key = (entry.finding.rule.clone(), entry.finding.subject.clone());
@@ -67,24 +66,17 @@ pub fn evaluate(
         evaluation.resolve_others(entry, &detections);
         evaluation.update(&key.0, entry, detections);
     }
-
-    // Where not all fit, the least severe ones are left out.
-    let mut new = Vec::from_iter(detected);
-    if new.iter().map(|(_, all)| all.len()).sum::<usize>()
-        + OCCURRENCES_RESERVED
-        + OCCURRENCES_SEVERE
-        > evaluation.free
-    {
-        new.sort_by_cached_key(|(_, all)| Reverse(all.values().map(Detection::rating).max()));
-    }
-    for ((rule, _), detections) in new {
+    for ((rule, _), detections) in detected {
         evaluation.update(&rule, &Entry::default(), detections);
     }
     evaluation.update
 }
 
 /// The detections by rule and subject.
-fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
+fn detect<'a>(
+    input: &Input<'a>,
+    capacity: &mut Capacity<'_>,
+) -> BTreeMap<(String, String), Detections<'a>> {
     let mut detected = BTreeMap::<_, Detections<'a>>::new();
     let mut add = |rule: Rule, all: Vec<Detection<'a>>| {
         for detection in all {
@@ -108,7 +100,7 @@ fn detect<'a>(input: &Input<'a>) -> BTreeMap<(String, String), Detections<'a>> {
         if rule == Rule::Advisory {
             add(
                 Rule::ScanVulnerability,
-                rules::scanner_result::detect(input, &detections),
+                rules::scanner_result::detect(input, &detections, capacity),
             );
         }
         add(rule, detections);
@@ -134,7 +126,7 @@ struct Evaluation<'a> {
 impl Evaluation<'_> {
     /// Updates a finding and its detected devices. A new finding has the number 0.
     fn update(&mut self, rule: &str, entry: &Entry, mut detections: Detections<'_>) {
-        detections.retain(|id, it| entry.occurrences.contains_key(*id) || self.reserve(it));
+        detections.retain(|id, _| entry.occurrences.contains_key(*id) || self.reserve());
         let Some(mut finding) = describe(rule, &detections) else {
             return;
         };
@@ -165,15 +157,8 @@ impl Evaluation<'_> {
         }
     }
 
-    fn reserve(&mut self, detection: &Detection<'_>) -> bool {
-        let reserved = match detection.rating() {
-            _ if detection.scanned.is_none() => 0,
-            Rating::Of(Severity::Low | Severity::Medium) => {
-                OCCURRENCES_RESERVED + OCCURRENCES_SEVERE
-            }
-            Rating::Of(_) | Rating::Exploited | Rating::Undecided => OCCURRENCES_RESERVED,
-        };
-        let fits = self.free > reserved;
+    fn reserve(&mut self) -> bool {
+        let fits = self.free > 0;
         if fits {
             self.free -= 1;
         } else {

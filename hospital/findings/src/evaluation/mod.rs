@@ -4,6 +4,7 @@
 //! decisions with the `register`, and makes the update that is stored; `list` answers queries.
 //! What is no longer detected is resolved only with the evidence that `resolution` finds.
 
+mod capacity;
 mod describe;
 mod detection;
 mod evaluate;

@@ -11,9 +11,10 @@ use common::time::date;
 use inventory::Row;
 
 use super::evidence::detection;
+use crate::evaluation::capacity::Capacity;
 use crate::evaluation::detection::{Detection, Input, ScannedCves};
 use crate::host::scanned::{Check, CheckResult, ScannedHost};
-use crate::severity::Severity;
+use crate::severity::{Rating, Severity};
 
 /// The current results of one check on a device, on all its ports.
 pub(super) struct Reported<'a> {
@@ -28,6 +29,7 @@ pub(super) struct Reported<'a> {
 pub(in crate::evaluation) fn detect<'a>(
     input: &Input<'a>,
     advisories: &[Detection<'a>],
+    capacity: &mut Capacity<'_>,
 ) -> Vec<Detection<'a>> {
     let mut merged = HashMap::<_, HashSet<&str>>::new();
     for detection in advisories {
@@ -41,25 +43,42 @@ pub(in crate::evaluation) fn detect<'a>(
         }
     }
 
-    let mut scored = HashMap::<&str, Arc<[FindingVulnerability]>>::new();
-    let mut detections = Vec::new();
-    for row in input.devices() {
-        for reported in Reported::all(input, row) {
-            let all = scored.entry(reported.subject);
-            let all = all.or_insert_with(|| with_scores(input, reported.check));
+    let checks = input.hosts.scans.checks.iter();
+    let scored = checks.map(|(subject, check)| (&**subject, Scored::of(input, check)));
+    let scored = HashMap::<_, _>::from_iter(scored);
+    let all_reported = || {
+        let rows = input.devices();
+        rows.flat_map(|row| {
+            Reported::all(input, row)
+                .into_iter()
+                .map(move |it| (row, it))
+        })
+    };
+    let rating = |reported: &Reported<'_>| {
+        if scored[reported.subject].is_exploited {
+            Rating::Exploited
+        } else {
+            Rating::Of(reported.severity())
+        }
+    };
+    capacity.plan(all_reported().map(|(row, it)| (it.subject, &*row.id, rating(&it))));
 
-            let vulnerabilities = match merged.get(&(&*row.id, reported.subject)) {
-                None => Arc::clone(all),
-                Some(cves) if all.iter().all(|it| cves.contains(&*it.id)) => continue,
-                Some(cves) => {
-                    let others = all.iter().filter(|it| !cves.contains(&*it.id));
-                    others.cloned().collect()
-                }
-            };
-            let cves = ScannedCves {
-                is_whole: vulnerabilities.len() == all.len(),
-                vulnerabilities,
-            };
+    let mut detections = Vec::new();
+    for (row, reported) in all_reported() {
+        let all = &scored[reported.subject].vulnerabilities;
+        let vulnerabilities = match merged.get(&(&*row.id, reported.subject)) {
+            None => Arc::clone(all),
+            Some(cves) if all.iter().all(|it| cves.contains(&*it.id)) => continue,
+            Some(cves) => {
+                let others = all.iter().filter(|it| !cves.contains(&*it.id));
+                others.cloned().collect()
+            }
+        };
+        let cves = ScannedCves {
+            is_whole: vulnerabilities.len() == all.len(),
+            vulnerabilities,
+        };
+        if capacity.admits(reported.subject, &row.id, rating(&reported)) {
             detections.push(reported.detection(row, cves));
         }
     }
@@ -165,14 +184,27 @@ impl<'a> Reported<'a> {
     }
 }
 
-fn with_scores(input: &Input<'_>, check: &Check) -> Arc<[FindingVulnerability]> {
-    let scored = check.cves.iter().map(|id| FindingVulnerability {
-        id: id.clone(),
-        epss: input.catalog.epss(id),
-        known_exploited: input.catalog.is_known_exploited(id),
-        ..FindingVulnerability::default()
-    });
-    scored.collect()
+/// The CVEs of a check, with what the feeds say of them.
+struct Scored {
+    vulnerabilities: Arc<[FindingVulnerability]>,
+    is_exploited: bool,
+}
+
+impl Scored {
+    fn of(input: &Input<'_>, check: &Check) -> Self {
+        let scored = check.cves.iter().map(|id| FindingVulnerability {
+            id: id.clone(),
+            epss: input.catalog.epss(id),
+            known_exploited: input.catalog.is_known_exploited(id),
+            ..FindingVulnerability::default()
+        });
+
+        let vulnerabilities: Arc<[_]> = scored.collect();
+        Self {
+            is_exploited: vulnerabilities.iter().any(|it| it.known_exploited),
+            vulnerabilities,
+        }
+    }
 }
 
 const PORTS_SHOWN: usize = 4;
