@@ -112,9 +112,9 @@ impl Finding {
         &self,
         on: &Occurrence,
     ) -> impl Iterator<Item = &FindingVulnerability> {
-        let (all, ids) = (self.vulnerabilities(), &on.vulnerability_ids);
-        let has_all = ids.is_empty();
-        all.iter().filter(move |it| has_all || ids.contains(&it.id))
+        let ids = &on.vulnerability_ids;
+        let all = self.vulnerabilities().iter();
+        all.filter(move |it| ids.is_empty() || ids.contains(&it.id))
     }
 
     /// What to do on one of its devices. An advisory may have another fix for each product.

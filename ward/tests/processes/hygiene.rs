@@ -429,6 +429,7 @@ fn import_several(stack: &Stack, notice: &str) {
 
 /// Scans one port of this test, while it listens there and afterwards.
 fn import_scans(stack: &Stack) {
+    json_of(stack, "device edit ct-1 --scanning allowed");
     let address = free_address();
     let script = stack.dir().with_file_name("test-vuln.nse");
     std::fs::write(
