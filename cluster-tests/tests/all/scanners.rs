@@ -25,7 +25,7 @@ const DEVICES: [(&str, &str, &str); 4] = [
 ];
 
 fn hospital(dir: &Path) -> Stack {
-    let stack = Plan::new(WARD, dir.join("data")).nodes(1).start();
+    let stack = start(&Plan::new(WARD, dir.join("data")).nodes(1));
     run(
         &stack,
         "service add lab --protocol tcp --upstream 127.0.0.1:9",
@@ -45,6 +45,16 @@ fn hospital(dir: &Path) -> Stack {
         let route = format!("--service lab --listen {listen}:{port} --from {from}");
         run(&stack, &format!("route add {id} {route}"));
     }
+    stack
+}
+
+/// The collector starts after the stack is ready.
+fn start(plan: &Plan) -> Stack {
+    let stack = plan.start();
+    wait::until("the collector answers", || {
+        let listed = stack.ward(&["finding", "list"]);
+        listed.status.success().then_some(())
+    });
     stack
 }
 
@@ -109,7 +119,7 @@ fn a_report_gives_findings_that_outlast_a_restart_and_end_with_a_later_one() {
     let unknown = run(&stack, "discovery list --unknown");
     assert_eq!(unknown[0]["scan_results"][0]["cves"][0], "CVE-2017-0143");
 
-    let stack = stack.stop().start();
+    let stack = start(&stack.stop());
     let expected = [
         "scan-vulnerability ct-1",
         "scan-vulnerability vent-1",
