@@ -1,6 +1,7 @@
 """Tests hosts under systemd. Needs root; see docs/development/testing.md."""
 
 import argparse
+import importlib.util
 import os
 import shutil
 import sys
@@ -52,6 +53,9 @@ def main() -> int:
         tools = tools | {"radclient": "freeradius-utils"}
     if missing := [package for tool, package in tools.items() if not shutil.which(tool)]:
         raise Failure(f"programs are missing: apt-get install {' '.join(missing)}")
+
+    if arguments.mode == "fire" and not importlib.util.find_spec("kmip"):
+        raise Failure("PyKMIP is missing: pip install PyKMIP")
 
     cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "systemd"
     image = debian_image(cache, arguments.debian)

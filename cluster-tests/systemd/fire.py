@@ -4,11 +4,13 @@ import json
 import os
 import pty
 import re
+import shutil
 import signal
 import subprocess
 import termios
 import time
 from pathlib import Path
+from typing import Any
 
 from deliveries import Monitor, Servers
 from hospital import LAB_PORT, SERVER
@@ -24,7 +26,7 @@ EXPORT = "archive export --out opened --format readable --reason fire"
 
 
 class Fire:
-    """Three nodes that also run console, core and collector; an edge; three administrators."""
+    """Three nodes that also run KMIP, console, core and collector; an edge; administrators."""
 
     def __init__(self, site: Site, program: Path) -> None:
         self._site = site
@@ -40,18 +42,24 @@ class Fire:
         site.assign("collector", "kms-3")
         site.assign("edges", "edge-1")
         site.variables.update(
-            ward_server_networks=[SERVER], ward_ports=[LAB_PORT], ward_archive_copy=True
+            ward_server_networks=[SERVER],
+            ward_ports=[LAB_PORT],
+            ward_archive_copy=True,
+            ward_kmip=True,
         )
 
     def run(self) -> None:
         self._site.play("install", self._release, "site.yml", NEW_CLUSTER)
         self._connect_device()
+        self._connect_array()
         self._harden()
         self._lose_hosts()
         self._restore()
         self._check_site()
+        self._check_keys()
         self._check_archive()
         self._adopt_archive()
+        self._check_removal()
 
     def _connect_device(self) -> None:
         site = self._site
@@ -62,6 +70,20 @@ class Fire:
 
         self._monitor = Monitor(site.router.add_machine("mon-1", "10.20.0.64"), (EDGE, LAB_PORT))
         self._monitor.wait_for_answers()
+
+    def _connect_array(self) -> None:
+        folder = "/var/lib/ward/array"
+        self._site.ward(f"kmip client add array --scope disks --out {folder}")
+        shutil.copytree(self._site.hosts["kms-1"].path(folder), "array")
+
+        self._keys = [self._array(name, f"register {name}")[0] for name in NODES]
+        require(all("value" in key for key in self._keys), "each listener stores a key")
+
+        pid = "$(systemctl show --value --property=MainPID ward-kmip)"
+        as_listener = f"nsenter --mount --target {pid} setpriv --reuid ward --regid ward --clear-groups"
+        search = f"{as_listener} find /var/lib/ward /etc/ward -readable -type f 2> /dev/null || true"
+        found = {Path(it).parts[4] for it in self._site.hosts["kms-1"].shell(search).split()}
+        require(found == {"kmip", "array"}, "a listener sees no file of another service")
 
     def _harden(self) -> None:
         for name in ("alice", "bob", "carol"):
@@ -84,6 +106,7 @@ class Fire:
         self._lost_seal = site.hosts["kms-1"].path("/etc/ward/seal/root").read_bytes()
         self._first_seen = self._first_seen_of_device()
 
+        self._keys += self._array("kms-1", "register last")
         for name in ("kms-1", "kms-2"):
             self._burn(name)
         output = self._play_restore("has-data")
@@ -94,6 +117,7 @@ class Fire:
         require(is_refused and changes(output) == 0, "so does a former node that answers")
 
         self._burn("kms-3")
+        require("closed" in self._array("kms-1", "locate last")[0], "the array gets no key now")
         self._copied = self._messages_in("share/archives/core-1")
 
     def _burn(self, name: str) -> None:
@@ -118,7 +142,7 @@ class Fire:
 
         playbook = self._start_restore("restore", None, "-vvv")
         require(self._await_requests("restore", playbook) == asked, "the next run waits for the same")
-        require(len(asked) == 6, "it asks at once for two nodes, core, collector, console and seal")
+        require(len(asked) == 9, "it asks at once for all new identities, and for the seal")
         for request in asked:
             self._ward("bob", f"approve {request} --yes")
         self._output = finish("restore", playbook)
@@ -150,6 +174,20 @@ class Fire:
         check = "cluster status --check --except ledgers"
         wait_until("all but the former archive is well", lambda: self._ward("alice", check), 3)
         require("`ward cluster status --check` does NOT pass" in self._output, "which it reports")
+
+    def _check_keys(self) -> None:
+        get = "get " + " ".join(key["id"] for key in self._keys)
+        has_keys = all(self._array(name, get) == self._keys for name in NODES)
+        require(has_keys, "the unchanged array gets all its keys from each listener")
+
+    def _check_removal(self) -> None:
+        self._site.hosts["kms-1"].shell("systemctl stop ward-kmip")
+        get = f"get {self._keys[0]['id']}"
+        require("closed" in self._array("kms-1", get)[0], "a stopped listener returns no key")
+
+        output = self._site.play("in-use", self._release, "remove.yml", must_fail=True)
+        is_named = "kmip:disks: it has live objects (4)" in output
+        require(is_named and changes(output) == 0, "the array's keys forbid a removal")
 
     def _check_archive(self) -> None:
         opened = self._ward("alice", "--archive-dir share/archives/core-1 " + EXPORT, True)
@@ -196,6 +234,12 @@ class Fire:
     def _first_seen_of_device(self) -> str:
         shown = self._ward("alice", "device show mon-1")
         return str(re.findall(r'"first_seen\w*": *("[^"]+"|\d+)', shown)[0])
+
+    def _array(self, host: str, line: str) -> list[Any]:
+        """A new process with PyKMIP's client."""
+        script = REPOSITORY / "cluster-tests/kmip/storage_array.py"
+        output = self._site.control.shell(f"python3 {script} {NODES[host]}:5696 array {line}")
+        return [json.loads(result) for result in output.splitlines()]
 
     def _ward(self, person: str, arguments: str, may_fail: bool = False) -> str:
         command = f"{self._program} --output json --data-dir {person} {arguments}"

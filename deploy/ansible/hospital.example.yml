@@ -22,6 +22,9 @@ all:
     # Who hears of faults. Add `tls: false` for a mail server without STARTTLS.
     ward_mail: {to: it@hospital.example, from: ward@hospital.example, server: "mail.hospital.example:25"}
 
+    # Keys for storage arrays, hypervisors and databases: docs/guides/kmip.md.
+    # ward_kmip: true
+
     # Routes may lead only to these servers, and use only these ports.
     ward_server_networks: [10.30.0.0/24]
     ward_ports: [104, 2575-2999, 6661, 11112]

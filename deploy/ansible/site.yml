@@ -70,6 +70,17 @@
       ansible.builtin.import_role: {name: ward, tasks_from: service}
       vars: {ward_service: gateway}
 
+- name: KMIP listeners
+  hosts: ward_kmip_listeners
+  serial: 1
+  any_errors_fatal: true
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Import service.yml
+      ansible.builtin.import_role: {name: ward, tasks_from: service}
+      vars: {ward_service: kmip}
+
 - name: Boxes
   hosts: boxes:&ward_answering
   serial: "{{ ward_box_batches | default([1, '10%', '25%']) }}"

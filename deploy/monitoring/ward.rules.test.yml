@@ -57,6 +57,8 @@ tests:
       - {series: 'ward_backup_unsaved_changes{instance="bad"}', values: 1+0x120}
       - {series: 'ward_deletions_postponed{instance="good"}', values: 0+0x120}
       - {series: 'ward_deletions_postponed{instance="bad"}', values: 1+0x120}
+      - {series: 'ward_kmip_failing{instance="good"}', values: 0+0x120}
+      - {series: 'ward_kmip_failing{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_nodes_unable{instance="good"}', values: 0+0x120}
       - {series: 'ward_backup_nodes_unable{instance="bad"}', values: 1+0x120}
       - {series: 'ward_backup_failing{instance="good"}', values: 0+0x120}
@@ -211,6 +213,7 @@ tests:
           - {labels: '{alertname="WardBackupFailing",instance="bad"}', value: 1}
           - {labels: '{alertname="WardNodeCannotBackUp",instance="bad"}', value: 1}
           - {labels: '{alertname="WardDeletionPostponed",instance="bad"}', value: 1}
+          - {labels: '{alertname="WardKmipFailing",instance="bad"}', value: 1}
           - {labels: '{alertname="WardAuditBackupFailed",instance="bad"}', value: 1}
           - {labels: '{alertname="WardClusterRestored"}', value: 1}
           - {labels: '{alertname="WardGatewayNotReady",instance="bad"}', value: 1}

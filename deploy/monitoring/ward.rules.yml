@@ -191,6 +191,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A destruction or deletion is postponed; `ward cluster status` says why."
+      - alert: WardKmipFailing
+        expr: ward_kmip_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A KMIP listener does not serve, or soon will not; `ward kmip status` says why."
       - alert: WardAuditBackupFailed
         expr: |
           increase(ward_backup_audit_failures_total[10m]) > 0

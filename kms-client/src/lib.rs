@@ -118,6 +118,8 @@ pub mod client;
 pub mod console_link;
 pub mod data_keys;
 pub mod join;
+#[doc(hidden)]
+pub mod kmip;
 pub mod limits;
 pub mod login;
 pub mod login_nodes;

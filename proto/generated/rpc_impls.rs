@@ -352,6 +352,34 @@ impl Rpc for crate::v1::LoginRequest {
 const PATH: &'static str = "/ward.v1.LoginService/Login";
 type Response = crate::v1::LoginResponse;
 }
+impl Rpc for crate::v1::AdmitKmipClientRequest {
+const PATH: &'static str = "/ward.v1.KmipService/AdmitKmipClient";
+type Response = crate::v1::AdmitKmipClientResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ReadKmipObjectRequest {
+const PATH: &'static str = "/ward.v1.KmipService/ReadKmipObject";
+type Response = crate::v1::ReadKmipObjectResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::LocateKmipObjectsRequest {
+const PATH: &'static str = "/ward.v1.KmipService/LocateKmipObjects";
+type Response = crate::v1::LocateKmipObjectsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::v1::ListKmipObjectsRequest {
+const PATH: &'static str = "/ward.v1.KmipService/ListKmipObjects";
+type Response = crate::v1::ListKmipObjectsResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
 impl Rpc for crate::admin::v1::CreateKeyRequest {
 const PATH: &'static str = "/ward.admin.v1.KeyAdminService/CreateKey";
 type Response = crate::admin::v1::CreateKeyResponse;
@@ -1247,6 +1275,130 @@ response.applied
 impl Rpc for crate::admin::v1::ApplyRetentionRequest {
 const PATH: &'static str = "/ward.admin.v1.RegisterAdminService/ApplyRetention";
 type Response = crate::admin::v1::ApplyRetentionResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::CreateKmipObjectRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/CreateKmipObject";
+type Response = crate::admin::v1::CreateKmipObjectResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::ChangeKmipObjectsRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/ChangeKmipObjects";
+type Response = crate::admin::v1::ChangeKmipObjectsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DestroyKmipObjectRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/DestroyKmipObject";
+type Response = crate::admin::v1::DestroyKmipObjectResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RecordKmipUseRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/RecordKmipUse";
+type Response = crate::admin::v1::RecordKmipUseResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::FollowKmipRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/FollowKmip";
+type Response = crate::admin::v1::FollowKmipResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::DescribeKmipRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/DescribeKmip";
+type Response = crate::admin::v1::DescribeKmipResponse;
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::PutKmipClientRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/PutKmipClient";
+type Response = crate::admin::v1::PutKmipClientResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::RevokeKmipClientRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/RevokeKmipClient";
+type Response = crate::admin::v1::RevokeKmipClientResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetKmipQuotaRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/SetKmipQuota";
+type Response = crate::admin::v1::SetKmipQuotaResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::SetKmipCertificateRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/SetKmipCertificate";
+type Response = crate::admin::v1::SetKmipCertificateResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::HideKmipObjectsRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/HideKmipObjects";
+type Response = crate::admin::v1::HideKmipObjectsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::UndeleteKmipObjectsRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/UndeleteKmipObjects";
+type Response = crate::admin::v1::UndeleteKmipObjectsResponse;
+fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
+Some(&mut self.write)
+}
+fn applied(response: &Self::Response) -> Option<Applied> {
+response.applied
+}
+}
+impl Rpc for crate::admin::v1::EraseKmipObjectsRequest {
+const PATH: &'static str = "/ward.admin.v1.KmipAdminService/EraseKmipObjects";
+type Response = crate::admin::v1::EraseKmipObjectsResponse;
 fn write_options(&mut self) -> Option<&mut Option<WriteOptions>> {
 Some(&mut self.write)
 }

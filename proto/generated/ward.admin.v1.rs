@@ -16616,3 +16616,1804 @@ pub mod register_admin_service_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// Stores a new object.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateKmipObjectRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<super::super::v1::KmipCaller>,
+    /// A random UUID.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// What it is.
+    #[prost(enumeration = "super::super::v1::KmipKind", tag = "3")]
+    pub kind: i32,
+    /// Its state and attributes.
+    #[prost(message, optional, tag = "4")]
+    pub content: ::core::option::Option<super::super::v1::KmipContent>,
+    /// 1 byte to 32 KiB, which are sealed.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub value: ::prost::bytes::Bytes,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "6")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// A backup has the object.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct CreateKmipObjectResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// The new content of one object.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipChange {
+    /// The object's UUID.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// If it has another one, the request fails with CONFLICT.
+    #[prost(uint64, tag = "2")]
+    pub expected_revision: u64,
+    /// Replaces all of the former one.
+    #[prost(message, optional, tag = "3")]
+    pub content: ::core::option::Option<super::super::v1::KmipContent>,
+}
+/// Changes objects.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ChangeKmipObjectsRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<super::super::v1::KmipCaller>,
+    /// One or two. A change of two succeeds only once a backup has it; that of one waits for a backup
+    /// that can be written.
+    #[prost(message, repeated, tag = "2")]
+    pub changes: ::prost::alloc::vec::Vec<KmipChange>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The objects are changed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ChangeKmipObjectsResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Destroys an object for its client.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DestroyKmipObjectRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<super::super::v1::KmipCaller>,
+    /// The object's UUID.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The object is hidden.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DestroyKmipObjectResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Records a use.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RecordKmipUseRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<super::super::v1::KmipCaller>,
+    /// The object's UUID.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The use is recorded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RecordKmipUseResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Connections from one address with one key that a listener has refused.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipRefusal {
+    /// The IP address.
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    /// SHA-256 of the SubjectPublicKeyInfo; empty if the handshake has failed.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub key_sha256: ::prost::bytes::Bytes,
+    /// The subject of its certificate, which nothing has verified.
+    #[prost(string, tag = "3")]
+    pub subject: ::prost::alloc::string::String,
+    /// Why the latest one was refused, for people.
+    #[prost(string, tag = "4")]
+    pub cause: ::prost::alloc::string::String,
+    /// The cipher suites that it has offered.
+    #[prost(string, tag = "5")]
+    pub offered: ::prost::alloc::string::String,
+    /// How many connections.
+    #[prost(uint32, tag = "6")]
+    pub count: u32,
+    /// From the cluster: how long ago the latest was reported.
+    #[prost(uint64, tag = "7")]
+    pub age_ms: u64,
+}
+/// A listener's report, which it sends every two seconds.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FollowKmipRequest {
+    /// SHA-256 of the certificates that it shows, joined; empty if it has none.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub chain_sha256: ::prost::bytes::Bytes,
+    /// Where it listens.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// At most 32, since its last report.
+    #[prost(message, repeated, tag = "3")]
+    pub refusals: ::prost::alloc::vec::Vec<KmipRefusal>,
+}
+/// The certificate, unless the listener has it or the cluster has none.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct FollowKmipResponse {
+    /// In DER, the listeners' own certificate first.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub chain: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// In DER. It is sent after an audit record is durable.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub private_key: ::prost::bytes::Bytes,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Requests the description.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeKmipRequest {}
+/// The owner of objects.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipScope {
+    /// 1 to 64 of `a-z 0-9 - . _`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The most objects that it may have, with the destroyed ones.
+    #[prost(uint32, tag = "2")]
+    pub quota: u32,
+    /// The objects that are not destroyed.
+    #[prost(uint32, tag = "3")]
+    pub live: u32,
+    /// Those that can be brought back.
+    #[prost(uint32, tag = "4")]
+    pub destroyed: u32,
+}
+/// One public key of a client.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipClientKey {
+    /// The client's name.
+    #[prost(string, tag = "1")]
+    pub client: ::prost::alloc::string::String,
+    /// The client's scope.
+    #[prost(string, tag = "2")]
+    pub scope: ::prost::alloc::string::String,
+    /// SHA-256 of the SubjectPublicKeyInfo.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub key_sha256: ::prost::bytes::Bytes,
+    /// In milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "4")]
+    pub added_ms: u64,
+    /// Whether it is refused.
+    #[prost(bool, tag = "5")]
+    pub revoked: bool,
+}
+/// A host of an application that has the grant to serve KMIP.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipListener {
+    /// Such as `kmip@kms-1`.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// Where it listens; empty if it has not reported to this leader.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// Whether it serves.
+    #[prost(message, optional, tag = "3")]
+    pub status: ::core::option::Option<super::super::v1::Assessment>,
+}
+/// The objects of a scope that one party has destroyed in one hour, and that can be brought back.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipDestructions {
+    /// Their scope.
+    #[prost(string, tag = "1")]
+    pub scope: ::prost::alloc::string::String,
+    /// `client:NAME` or `operator:ID`.
+    #[prost(string, tag = "2")]
+    pub by: ::prost::alloc::string::String,
+    /// The beginning of the hour, in milliseconds since 1970-01-01 UTC.
+    #[prost(uint64, tag = "3")]
+    pub hour_ms: u64,
+    /// How many.
+    #[prost(uint32, tag = "4")]
+    pub count: u32,
+}
+/// KMIP in this cluster.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct DescribeKmipResponse {
+    /// By name.
+    #[prost(message, repeated, tag = "1")]
+    pub scopes: ::prost::alloc::vec::Vec<KmipScope>,
+    /// By client.
+    #[prost(message, repeated, tag = "2")]
+    pub client_keys: ::prost::alloc::vec::Vec<KmipClientKey>,
+    /// The latest 256 that were reported to this leader, the latest first.
+    #[prost(message, repeated, tag = "3")]
+    pub refusals: ::prost::alloc::vec::Vec<KmipRefusal>,
+    /// By id.
+    #[prost(message, repeated, tag = "4")]
+    pub listeners: ::prost::alloc::vec::Vec<KmipListener>,
+    /// The listeners' certificates in DER, their own first; empty if there are none.
+    #[prost(bytes = "bytes", repeated, tag = "5")]
+    pub chain: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// Whether clients are served; absent if there is no client.
+    #[prost(message, optional, tag = "6")]
+    pub status: ::core::option::Option<super::super::v1::Assessment>,
+    /// At most 1 000, the latest first.
+    #[prost(message, repeated, tag = "7")]
+    pub destructions: ::prost::alloc::vec::Vec<KmipDestructions>,
+    /// Whether there are earlier ones.
+    #[prost(bool, tag = "8")]
+    pub has_more_destructions: bool,
+    /// Whether the cluster has issued the certificate.
+    #[prost(bool, tag = "10")]
+    pub issued: bool,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "9")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Pins a key. A client or scope that does not exist is made.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct PutKmipClientRequest {
+    /// 1 to 64 of `a-z 0-9 - . _`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The same.
+    #[prost(string, tag = "2")]
+    pub scope: ::prost::alloc::string::String,
+    /// SHA-256 of the SubjectPublicKeyInfo.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub key_sha256: ::prost::bytes::Bytes,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "4")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The key is accepted.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct PutKmipClientResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Revokes keys of a client.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RevokeKmipClientRequest {
+    /// The client's name.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// One key; empty for all.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub key_sha256: ::prost::bytes::Bytes,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The keys are refused.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RevokeKmipClientResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Sets a scope's quota.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetKmipQuotaRequest {
+    /// It must exist.
+    #[prost(string, tag = "1")]
+    pub scope: ::prost::alloc::string::String,
+    /// 1 to 200 000.
+    #[prost(uint32, tag = "2")]
+    pub objects: u32,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "3")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// The quota is in effect.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetKmipQuotaResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Sets the certificate, from either `names` or `chain` and `private_key`.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetKmipCertificateRequest {
+    /// 1 to 64 DNS names and IP addresses, for which the cluster issues it.
+    #[prost(string, repeated, tag = "1")]
+    pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// In DER, the listeners' own certificate first; at most 24 KiB together.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub chain: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// In DER. An approver sees only a fingerprint in its place.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub private_key: ::prost::bytes::Bytes,
+    /// Without this, it fails with CONFLICT unless the cluster has no certificate, or has issued it
+    /// and `names` has all of its names. Clients may not trust the new one.
+    #[prost(bool, tag = "4")]
+    pub replace: bool,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "5")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// Listeners show the certificate within seconds.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetKmipCertificateResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Objects of one scope.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipSelection {
+    /// It must exist.
+    #[prost(string, tag = "1")]
+    pub scope: ::prost::alloc::string::String,
+    /// At most 500 UUIDs. Without any, the first 10 000 objects for which the step is possible.
+    #[prost(string, repeated, tag = "2")]
+    pub ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Without ids: only objects that were destroyed from then on, in milliseconds since 1970-01-01.
+    #[prost(uint64, tag = "3")]
+    pub destroyed_since_ms: u64,
+}
+/// Destroys objects.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct HideKmipObjectsRequest {
+    /// Which objects.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<KmipSelection>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// They are hidden.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct HideKmipObjectsResponse {
+    /// For how many objects.
+    #[prost(uint32, tag = "1")]
+    pub count: u32,
+    /// Whether the selection may have more, for which the request is sent again.
+    #[prost(bool, tag = "2")]
+    pub has_more: bool,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Brings objects back.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UndeleteKmipObjectsRequest {
+    /// Which objects.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<KmipSelection>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// The default refuses.
+    #[prost(enumeration = "KmipNameConflict", tag = "3")]
+    pub name_conflict: i32,
+}
+/// Clients get them again.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct UndeleteKmipObjectsResponse {
+    /// For how many objects.
+    #[prost(uint32, tag = "1")]
+    pub count: u32,
+    /// Whether the selection may have more, for which the request is sent again.
+    #[prost(bool, tag = "2")]
+    pub has_more: bool,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// Erases objects.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EraseKmipObjectsRequest {
+    /// Which objects.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<KmipSelection>,
+    /// The idempotency key of this write.
+    #[prost(message, optional, tag = "2")]
+    pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+}
+/// Only earlier backups have them.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct EraseKmipObjectsResponse {
+    /// For how many objects.
+    #[prost(uint32, tag = "1")]
+    pub count: u32,
+    /// Whether the selection may have more, for which the request is sent again.
+    #[prost(bool, tag = "2")]
+    pub has_more: bool,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<super::super::v1::Applied>,
+}
+/// What happens if another object has a name of one that is brought back.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum KmipNameConflict {
+    /// The request fails with NAME_TAKEN.
+    Unspecified = 0,
+    /// It comes back without names.
+    RemoveNames = 1,
+    /// The other object is destroyed, which also needs DeleteKmipObjects.
+    Replace = 2,
+}
+impl KmipNameConflict {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "KMIP_NAME_CONFLICT_UNSPECIFIED",
+            Self::RemoveNames => "KMIP_NAME_CONFLICT_REMOVE_NAMES",
+            Self::Replace => "KMIP_NAME_CONFLICT_REPLACE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "KMIP_NAME_CONFLICT_UNSPECIFIED" => Some(Self::Unspecified),
+            "KMIP_NAME_CONFLICT_REMOVE_NAMES" => Some(Self::RemoveNames),
+            "KMIP_NAME_CONFLICT_REPLACE" => Some(Self::Replace),
+            _ => None,
+        }
+    }
+}
+/// Generated client implementations.
+pub mod kmip_admin_service_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+        clippy::double_must_use,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Changes KMIP's objects, clients and settings. The first five RPCs are for listeners; see
+    /// ward.v1.KmipService.
+    #[derive(Debug, Clone)]
+    pub struct KmipAdminServiceClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl KmipAdminServiceClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> KmipAdminServiceClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> KmipAdminServiceClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            KmipAdminServiceClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Stores an object, and succeeds only once a backup has it. If none can be written, it fails with
+        /// the detail `backups_failing`, and nothing is stored.
+        pub async fn create_kmip_object(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CreateKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateKmipObjectResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/CreateKmipObject",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "CreateKmipObject"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Replaces the contents of one object, or of two together.
+        pub async fn change_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ChangeKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/ChangeKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.KmipAdminService",
+                        "ChangeKmipObjects",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Hides an object that is not active, and frees its names.
+        pub async fn destroy_kmip_object(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DestroyKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DestroyKmipObjectResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/DestroyKmipObject",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.KmipAdminService",
+                        "DestroyKmipObject",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Records that a client has got the value of an object.
+        pub async fn record_kmip_use(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RecordKmipUseRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RecordKmipUseResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/RecordKmipUse",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "RecordKmipUse"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reports that a listener runs and whom it has refused, and returns a changed certificate.
+        pub async fn follow_kmip(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FollowKmipRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FollowKmipResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/FollowKmip",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.admin.v1.KmipAdminService", "FollowKmip"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Describes scopes, clients, listeners and the certificate. It needs ListSecrets.
+        pub async fn describe_kmip(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DescribeKmipRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeKmipResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/DescribeKmip",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "DescribeKmip"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Pins a public key for a client.
+        pub async fn put_kmip_client(
+            &mut self,
+            request: impl tonic::IntoRequest<super::PutKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::PutKmipClientResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/PutKmipClient",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "PutKmipClient"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Revokes keys of a client from its next request on. It deletes no object.
+        pub async fn revoke_kmip_client(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RevokeKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RevokeKmipClientResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/RevokeKmipClient",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "RevokeKmipClient"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Sets how many objects a scope may have.
+        pub async fn set_kmip_quota(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetKmipQuotaRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetKmipQuotaResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/SetKmipQuota",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "SetKmipQuota"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Issues or stores the certificate of all listeners.
+        pub async fn set_kmip_certificate(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetKmipCertificateRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetKmipCertificateResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/SetKmipCertificate",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.KmipAdminService",
+                        "SetKmipCertificate",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Hides objects from clients, also active ones.
+        pub async fn hide_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::HideKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::HideKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/HideKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "HideKmipObjects"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Brings destroyed objects back.
+        pub async fn undelete_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::UndeleteKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UndeleteKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/UndeleteKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new(
+                        "ward.admin.v1.KmipAdminService",
+                        "UndeleteKmipObjects",
+                    ),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+        /// Erases objects that were destroyed 30 days of confirmed time ago.
+        pub async fn erase_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::EraseKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EraseKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.admin.v1.KmipAdminService/EraseKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("ward.admin.v1.KmipAdminService", "EraseKmipObjects"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod kmip_admin_service_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+        clippy::double_must_use,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with KmipAdminServiceServer.
+    #[async_trait]
+    pub trait KmipAdminService: std::marker::Send + std::marker::Sync + 'static {
+        /// Stores an object, and succeeds only once a backup has it. If none can be written, it fails with
+        /// the detail `backups_failing`, and nothing is stored.
+        async fn create_kmip_object(
+            &self,
+            request: tonic::Request<super::CreateKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CreateKmipObjectResponse>,
+            tonic::Status,
+        >;
+        /// Replaces the contents of one object, or of two together.
+        async fn change_kmip_objects(
+            &self,
+            request: tonic::Request<super::ChangeKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeKmipObjectsResponse>,
+            tonic::Status,
+        >;
+        /// Hides an object that is not active, and frees its names.
+        async fn destroy_kmip_object(
+            &self,
+            request: tonic::Request<super::DestroyKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DestroyKmipObjectResponse>,
+            tonic::Status,
+        >;
+        /// Records that a client has got the value of an object.
+        async fn record_kmip_use(
+            &self,
+            request: tonic::Request<super::RecordKmipUseRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RecordKmipUseResponse>,
+            tonic::Status,
+        >;
+        /// Reports that a listener runs and whom it has refused, and returns a changed certificate.
+        async fn follow_kmip(
+            &self,
+            request: tonic::Request<super::FollowKmipRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FollowKmipResponse>,
+            tonic::Status,
+        >;
+        /// Describes scopes, clients, listeners and the certificate. It needs ListSecrets.
+        async fn describe_kmip(
+            &self,
+            request: tonic::Request<super::DescribeKmipRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DescribeKmipResponse>,
+            tonic::Status,
+        >;
+        /// Pins a public key for a client.
+        async fn put_kmip_client(
+            &self,
+            request: tonic::Request<super::PutKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::PutKmipClientResponse>,
+            tonic::Status,
+        >;
+        /// Revokes keys of a client from its next request on. It deletes no object.
+        async fn revoke_kmip_client(
+            &self,
+            request: tonic::Request<super::RevokeKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RevokeKmipClientResponse>,
+            tonic::Status,
+        >;
+        /// Sets how many objects a scope may have.
+        async fn set_kmip_quota(
+            &self,
+            request: tonic::Request<super::SetKmipQuotaRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetKmipQuotaResponse>,
+            tonic::Status,
+        >;
+        /// Issues or stores the certificate of all listeners.
+        async fn set_kmip_certificate(
+            &self,
+            request: tonic::Request<super::SetKmipCertificateRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::SetKmipCertificateResponse>,
+            tonic::Status,
+        >;
+        /// Hides objects from clients, also active ones.
+        async fn hide_kmip_objects(
+            &self,
+            request: tonic::Request<super::HideKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::HideKmipObjectsResponse>,
+            tonic::Status,
+        >;
+        /// Brings destroyed objects back.
+        async fn undelete_kmip_objects(
+            &self,
+            request: tonic::Request<super::UndeleteKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::UndeleteKmipObjectsResponse>,
+            tonic::Status,
+        >;
+        /// Erases objects that were destroyed 30 days of confirmed time ago.
+        async fn erase_kmip_objects(
+            &self,
+            request: tonic::Request<super::EraseKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::EraseKmipObjectsResponse>,
+            tonic::Status,
+        >;
+    }
+    /// Changes KMIP's objects, clients and settings. The first five RPCs are for listeners; see
+    /// ward.v1.KmipService.
+    #[derive(Debug)]
+    pub struct KmipAdminServiceServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> KmipAdminServiceServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for KmipAdminServiceServer<T>
+    where
+        T: KmipAdminService,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/ward.admin.v1.KmipAdminService/CreateKmipObject" => {
+                    #[allow(non_camel_case_types)]
+                    struct CreateKmipObjectSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::CreateKmipObjectRequest>
+                    for CreateKmipObjectSvc<T> {
+                        type Response = super::CreateKmipObjectResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CreateKmipObjectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::create_kmip_object(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CreateKmipObjectSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/ChangeKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct ChangeKmipObjectsSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::ChangeKmipObjectsRequest>
+                    for ChangeKmipObjectsSvc<T> {
+                        type Response = super::ChangeKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ChangeKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::change_kmip_objects(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ChangeKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/DestroyKmipObject" => {
+                    #[allow(non_camel_case_types)]
+                    struct DestroyKmipObjectSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::DestroyKmipObjectRequest>
+                    for DestroyKmipObjectSvc<T> {
+                        type Response = super::DestroyKmipObjectResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DestroyKmipObjectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::destroy_kmip_object(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DestroyKmipObjectSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/RecordKmipUse" => {
+                    #[allow(non_camel_case_types)]
+                    struct RecordKmipUseSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::RecordKmipUseRequest>
+                    for RecordKmipUseSvc<T> {
+                        type Response = super::RecordKmipUseResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RecordKmipUseRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::record_kmip_use(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RecordKmipUseSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/FollowKmip" => {
+                    #[allow(non_camel_case_types)]
+                    struct FollowKmipSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::FollowKmipRequest>
+                    for FollowKmipSvc<T> {
+                        type Response = super::FollowKmipResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FollowKmipRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::follow_kmip(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FollowKmipSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/DescribeKmip" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeKmipSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::DescribeKmipRequest>
+                    for DescribeKmipSvc<T> {
+                        type Response = super::DescribeKmipResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DescribeKmipRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::describe_kmip(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeKmipSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/PutKmipClient" => {
+                    #[allow(non_camel_case_types)]
+                    struct PutKmipClientSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::PutKmipClientRequest>
+                    for PutKmipClientSvc<T> {
+                        type Response = super::PutKmipClientResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PutKmipClientRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::put_kmip_client(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = PutKmipClientSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/RevokeKmipClient" => {
+                    #[allow(non_camel_case_types)]
+                    struct RevokeKmipClientSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::RevokeKmipClientRequest>
+                    for RevokeKmipClientSvc<T> {
+                        type Response = super::RevokeKmipClientResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RevokeKmipClientRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::revoke_kmip_client(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RevokeKmipClientSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/SetKmipQuota" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetKmipQuotaSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::SetKmipQuotaRequest>
+                    for SetKmipQuotaSvc<T> {
+                        type Response = super::SetKmipQuotaResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetKmipQuotaRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::set_kmip_quota(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetKmipQuotaSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/SetKmipCertificate" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetKmipCertificateSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::SetKmipCertificateRequest>
+                    for SetKmipCertificateSvc<T> {
+                        type Response = super::SetKmipCertificateResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetKmipCertificateRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::set_kmip_certificate(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetKmipCertificateSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/HideKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct HideKmipObjectsSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::HideKmipObjectsRequest>
+                    for HideKmipObjectsSvc<T> {
+                        type Response = super::HideKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HideKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::hide_kmip_objects(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HideKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/UndeleteKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct UndeleteKmipObjectsSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::UndeleteKmipObjectsRequest>
+                    for UndeleteKmipObjectsSvc<T> {
+                        type Response = super::UndeleteKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::UndeleteKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::undelete_kmip_objects(
+                                        &inner,
+                                        request,
+                                    )
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = UndeleteKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.admin.v1.KmipAdminService/EraseKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct EraseKmipObjectsSvc<T: KmipAdminService>(pub Arc<T>);
+                    impl<
+                        T: KmipAdminService,
+                    > tonic::server::UnaryService<super::EraseKmipObjectsRequest>
+                    for EraseKmipObjectsSvc<T> {
+                        type Response = super::EraseKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::EraseKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipAdminService>::erase_kmip_objects(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = EraseKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for KmipAdminServiceServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "ward.admin.v1.KmipAdminService";
+    impl<T> tonic::server::NamedService for KmipAdminServiceServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}

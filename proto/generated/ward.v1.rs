@@ -5079,6 +5079,10 @@ pub struct NodeStatus {
     /// if no node has a schedule.
     #[prost(message, optional, tag = "23")]
     pub backup_status: ::core::option::Option<Assessment>,
+    /// Whether KMIP clients are served, which only the leader knows. For operators only; absent if
+    /// there is no client.
+    #[prost(message, optional, tag = "46")]
+    pub kmip_status: ::core::option::Option<Assessment>,
     /// The disks that it writes to; empty for nodes of older versions.
     #[prost(message, repeated, tag = "25")]
     pub disks: ::prost::alloc::vec::Vec<DiskSpace>,
@@ -12077,6 +12081,887 @@ pub mod login_service_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "ward.v1.LoginService";
     impl<T> tonic::server::NamedService for LoginServiceServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// The client for which a listener calls.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipCaller {
+    /// SHA-256 of the SubjectPublicKeyInfo that it has proved.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key_sha256: ::prost::bytes::Bytes,
+    /// Its IP address, for the audit record.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// The KMIP operation, in letters, for the audit record.
+    #[prost(string, tag = "3")]
+    pub operation: ::prost::alloc::string::String,
+}
+/// One instance of an attribute. It is not encrypted.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipAttribute {
+    /// Such as `Object Group`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// Tells instances with one name apart.
+    #[prost(uint32, tag = "2")]
+    pub index: u32,
+    /// The item Attribute Value, in TTLV.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub value: ::prost::bytes::Bytes,
+}
+/// All that a client can change of an object.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipContent {
+    /// The state that requests have set. It never goes back.
+    #[prost(enumeration = "KmipState", tag = "1")]
+    pub state: i32,
+    /// From then on it counts as active; seconds since 1970-01-01 UTC.
+    #[prost(int64, optional, tag = "2")]
+    pub activation_s: ::core::option::Option<i64>,
+    /// From then on it counts as deactivated.
+    #[prost(int64, optional, tag = "3")]
+    pub deactivation_s: ::core::option::Option<i64>,
+    /// The texts of its attributes `Name`. No two objects of a scope share one.
+    #[prost(string, repeated, tag = "4")]
+    pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// At most 128, of 16 KiB together.
+    #[prost(message, repeated, tag = "5")]
+    pub attributes: ::prost::alloc::vec::Vec<KmipAttribute>,
+}
+/// An object without its value.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipObject {
+    /// A UUID.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// It never changes.
+    #[prost(enumeration = "KmipKind", tag = "2")]
+    pub kind: i32,
+    /// Rises with each change.
+    #[prost(uint64, tag = "3")]
+    pub revision: u64,
+    /// In a list, it has no attributes.
+    #[prost(message, optional, tag = "4")]
+    pub content: ::core::option::Option<KmipContent>,
+    /// The state now, by the content's state and dates.
+    #[prost(enumeration = "KmipState", tag = "5")]
+    pub state: i32,
+    /// In milliseconds since 1970-01-01 UTC, as the times below.
+    #[prost(uint64, tag = "6")]
+    pub created_ms: u64,
+    /// The client's name.
+    #[prost(string, tag = "7")]
+    pub created_by: ::prost::alloc::string::String,
+    /// When a client last got the value, to the minute; 0 if none is known to have.
+    #[prost(uint64, tag = "8")]
+    pub last_use_ms: u64,
+    /// No backup has had it yet, so it does not exist for clients.
+    #[prost(bool, tag = "9")]
+    pub unsaved: bool,
+    /// 0 unless it is destroyed.
+    #[prost(uint64, tag = "10")]
+    pub destroyed_ms: u64,
+    /// `client:NAME` or `operator:ID`.
+    #[prost(string, tag = "11")]
+    pub destroyed_by: ::prost::alloc::string::String,
+    /// The earliest time at which an operator can erase it, if it is destroyed.
+    #[prost(uint64, tag = "12")]
+    pub erasable_ms: u64,
+}
+/// Asks whether a client is accepted.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct AdmitKmipClientRequest {
+    /// Who has connected.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<KmipCaller>,
+}
+/// The client is accepted.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct AdmitKmipClientResponse {
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "1")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// Requests one object.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReadKmipObjectRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<KmipCaller>,
+    /// Any other text than the id of an object of its scope fails with OBJECT_NOT_FOUND.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// Whether to return its value.
+    #[prost(bool, tag = "3")]
+    pub with_value: bool,
+}
+/// One object.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ReadKmipObjectResponse {
+    /// With all attributes.
+    #[prost(message, optional, tag = "1")]
+    pub object: ::core::option::Option<KmipObject>,
+    /// As it was stored.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub value: ::prost::bytes::Bytes,
+    /// Whether its last use is so old that a Get should be followed by RecordKmipUse.
+    #[prost(bool, tag = "3")]
+    pub records_use: bool,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "4")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// A condition that some instance of an attribute must meet.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct KmipFilter {
+    /// The attribute's name.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// What the operands mean.
+    #[prost(enumeration = "KmipComparison", tag = "2")]
+    pub comparison: i32,
+    /// At least one.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub operands: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// Requests the objects that meet all conditions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LocateKmipObjectsRequest {
+    /// Who asks.
+    #[prost(message, optional, tag = "1")]
+    pub client: ::core::option::Option<KmipCaller>,
+    /// Texts that each equal the object's id.
+    #[prost(string, repeated, tag = "2")]
+    pub ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Names that the object has.
+    #[prost(string, repeated, tag = "3")]
+    pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// States that each equal the object's state now.
+    #[prost(enumeration = "KmipState", repeated, tag = "4")]
+    pub states: ::prost::alloc::vec::Vec<i32>,
+    /// At most 64, with 128 operands in all.
+    #[prost(message, repeated, tag = "5")]
+    pub filters: ::prost::alloc::vec::Vec<KmipFilter>,
+    /// How many of the newest matches to leave out.
+    #[prost(uint32, tag = "6")]
+    pub offset: u32,
+    /// How many to return at most; 0 for all.
+    #[prost(uint32, tag = "7")]
+    pub limit: u32,
+}
+/// The objects that were found.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct LocateKmipObjectsResponse {
+    /// Their UUIDs of 16 bytes, the newest first.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub ids: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// All matches, whatever the offset and the limit.
+    #[prost(uint32, tag = "2")]
+    pub total: u32,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// Requests a page of a scope's objects.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListKmipObjectsRequest {
+    /// It must exist.
+    #[prost(string, tag = "1")]
+    pub scope: ::prost::alloc::string::String,
+    /// If it is set, only this object is returned, with its attributes.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// From the previous page; empty for the first.
+    #[prost(string, tag = "3")]
+    pub page_token: ::prost::alloc::string::String,
+}
+/// A page of objects.
+#[derive(Clone, PartialEq, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ListKmipObjectsResponse {
+    /// Ordered by id, with the destroyed ones.
+    #[prost(message, repeated, tag = "1")]
+    pub objects: ::prost::alloc::vec::Vec<KmipObject>,
+    /// Empty on the last page.
+    #[prost(string, tag = "2")]
+    pub next_page_token: ::prost::alloc::string::String,
+    /// The log position that this response reflects.
+    #[prost(message, optional, tag = "3")]
+    pub applied: ::core::option::Option<Applied>,
+}
+/// What an object is.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum KmipKind {
+    /// Never sent.
+    Unspecified = 0,
+    /// An AES key.
+    SymmetricKey = 1,
+    /// A password or seed.
+    SecretData = 2,
+    /// Any bytes.
+    OpaqueObject = 3,
+}
+impl KmipKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "KMIP_KIND_UNSPECIFIED",
+            Self::SymmetricKey => "KMIP_KIND_SYMMETRIC_KEY",
+            Self::SecretData => "KMIP_KIND_SECRET_DATA",
+            Self::OpaqueObject => "KMIP_KIND_OPAQUE_OBJECT",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "KMIP_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "KMIP_KIND_SYMMETRIC_KEY" => Some(Self::SymmetricKey),
+            "KMIP_KIND_SECRET_DATA" => Some(Self::SecretData),
+            "KMIP_KIND_OPAQUE_OBJECT" => Some(Self::OpaqueObject),
+            _ => None,
+        }
+    }
+}
+/// The states of KMIP. None of them prevents a read.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum KmipState {
+    /// In a search: any state.
+    Unspecified = 0,
+    /// Not activated yet.
+    PreActive = 1,
+    /// Its client cannot destroy it.
+    Active = 2,
+    /// Revoked, or past its deactivation date.
+    Deactivated = 3,
+    /// Revoked because others may know it.
+    Compromised = 4,
+}
+impl KmipState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "KMIP_STATE_UNSPECIFIED",
+            Self::PreActive => "KMIP_STATE_PRE_ACTIVE",
+            Self::Active => "KMIP_STATE_ACTIVE",
+            Self::Deactivated => "KMIP_STATE_DEACTIVATED",
+            Self::Compromised => "KMIP_STATE_COMPROMISED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "KMIP_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "KMIP_STATE_PRE_ACTIVE" => Some(Self::PreActive),
+            "KMIP_STATE_ACTIVE" => Some(Self::Active),
+            "KMIP_STATE_DEACTIVATED" => Some(Self::Deactivated),
+            "KMIP_STATE_COMPROMISED" => Some(Self::Compromised),
+            _ => None,
+        }
+    }
+}
+/// How the bytes of a value are compared.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum KmipComparison {
+    /// Never sent.
+    Unspecified = 0,
+    /// It has each operand at some multiple of 8 bytes.
+    HasParts = 1,
+    /// It is not below the first operand, and not above the last.
+    Within = 2,
+    /// It has the length and all set bits of each operand.
+    HasBits = 3,
+}
+impl KmipComparison {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "KMIP_COMPARISON_UNSPECIFIED",
+            Self::HasParts => "KMIP_COMPARISON_HAS_PARTS",
+            Self::Within => "KMIP_COMPARISON_WITHIN",
+            Self::HasBits => "KMIP_COMPARISON_HAS_BITS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "KMIP_COMPARISON_UNSPECIFIED" => Some(Self::Unspecified),
+            "KMIP_COMPARISON_HAS_PARTS" => Some(Self::HasParts),
+            "KMIP_COMPARISON_WITHIN" => Some(Self::Within),
+            "KMIP_COMPARISON_HAS_BITS" => Some(Self::HasBits),
+            _ => None,
+        }
+    }
+}
+/// Generated client implementations.
+pub mod kmip_service_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+        clippy::double_must_use,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Reads KMIP objects. Responses are linearizable.
+    ///
+    /// A request with a `client` needs ServeKmip for that client's scope. It fails with DENIED and the
+    /// detail `kmip_client_refused` if the key is revoked or unknown. For clients, an object exists from
+    /// when a backup has it until it is destroyed.
+    #[derive(Debug, Clone)]
+    pub struct KmipServiceClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl KmipServiceClient<tonic::transport::Channel> {
+        /// Attempt to create a new client by connecting to a given endpoint.
+        pub async fn connect<D>(dst: D) -> Result<Self, tonic::transport::Error>
+        where
+            D: TryInto<tonic::transport::Endpoint>,
+            D::Error: Into<StdError>,
+        {
+            let conn = tonic::transport::Endpoint::new(dst)?.connect().await?;
+            Ok(Self::new(conn))
+        }
+    }
+    impl<T> KmipServiceClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> KmipServiceClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            KmipServiceClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Checks that the cluster accepts a client.
+        pub async fn admit_kmip_client(
+            &mut self,
+            request: impl tonic::IntoRequest<super::AdmitKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::AdmitKmipClientResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.KmipService/AdmitKmipClient",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.KmipService", "AdmitKmipClient"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns one object, after the audit record is durable. No quota applies.
+        pub async fn read_kmip_object(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReadKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReadKmipObjectResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.KmipService/ReadKmipObject",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.KmipService", "ReadKmipObject"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Finds objects by their attributes.
+        pub async fn locate_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LocateKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LocateKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.KmipService/LocateKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.KmipService", "LocateKmipObjects"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Lists the objects of a scope without their values. It needs ListSecrets.
+        pub async fn list_kmip_objects(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListKmipObjectsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ward.v1.KmipService/ListKmipObjects",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ward.v1.KmipService", "ListKmipObjects"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod kmip_service_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+        clippy::double_must_use,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with KmipServiceServer.
+    #[async_trait]
+    pub trait KmipService: std::marker::Send + std::marker::Sync + 'static {
+        /// Checks that the cluster accepts a client.
+        async fn admit_kmip_client(
+            &self,
+            request: tonic::Request<super::AdmitKmipClientRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::AdmitKmipClientResponse>,
+            tonic::Status,
+        >;
+        /// Returns one object, after the audit record is durable. No quota applies.
+        async fn read_kmip_object(
+            &self,
+            request: tonic::Request<super::ReadKmipObjectRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReadKmipObjectResponse>,
+            tonic::Status,
+        >;
+        /// Finds objects by their attributes.
+        async fn locate_kmip_objects(
+            &self,
+            request: tonic::Request<super::LocateKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LocateKmipObjectsResponse>,
+            tonic::Status,
+        >;
+        /// Lists the objects of a scope without their values. It needs ListSecrets.
+        async fn list_kmip_objects(
+            &self,
+            request: tonic::Request<super::ListKmipObjectsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListKmipObjectsResponse>,
+            tonic::Status,
+        >;
+    }
+    /// Reads KMIP objects. Responses are linearizable.
+    ///
+    /// A request with a `client` needs ServeKmip for that client's scope. It fails with DENIED and the
+    /// detail `kmip_client_refused` if the key is revoked or unknown. For clients, an object exists from
+    /// when a backup has it until it is destroyed.
+    #[derive(Debug)]
+    pub struct KmipServiceServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> KmipServiceServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for KmipServiceServer<T>
+    where
+        T: KmipService,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/ward.v1.KmipService/AdmitKmipClient" => {
+                    #[allow(non_camel_case_types)]
+                    struct AdmitKmipClientSvc<T: KmipService>(pub Arc<T>);
+                    impl<
+                        T: KmipService,
+                    > tonic::server::UnaryService<super::AdmitKmipClientRequest>
+                    for AdmitKmipClientSvc<T> {
+                        type Response = super::AdmitKmipClientResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::AdmitKmipClientRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipService>::admit_kmip_client(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AdmitKmipClientSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.KmipService/ReadKmipObject" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadKmipObjectSvc<T: KmipService>(pub Arc<T>);
+                    impl<
+                        T: KmipService,
+                    > tonic::server::UnaryService<super::ReadKmipObjectRequest>
+                    for ReadKmipObjectSvc<T> {
+                        type Response = super::ReadKmipObjectResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadKmipObjectRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipService>::read_kmip_object(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadKmipObjectSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.KmipService/LocateKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct LocateKmipObjectsSvc<T: KmipService>(pub Arc<T>);
+                    impl<
+                        T: KmipService,
+                    > tonic::server::UnaryService<super::LocateKmipObjectsRequest>
+                    for LocateKmipObjectsSvc<T> {
+                        type Response = super::LocateKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LocateKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipService>::locate_kmip_objects(&inner, request)
+                                    .await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LocateKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ward.v1.KmipService/ListKmipObjects" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListKmipObjectsSvc<T: KmipService>(pub Arc<T>);
+                    impl<
+                        T: KmipService,
+                    > tonic::server::UnaryService<super::ListKmipObjectsRequest>
+                    for ListKmipObjectsSvc<T> {
+                        type Response = super::ListKmipObjectsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListKmipObjectsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as KmipService>::list_kmip_objects(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListKmipObjectsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for KmipServiceServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "ward.v1.KmipService";
+    impl<T> tonic::server::NamedService for KmipServiceServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }

@@ -8,6 +8,7 @@ mod assessment;
 mod delivery;
 mod disk_space;
 pub mod health;
+mod kmip;
 mod local_orders;
 mod register;
 mod reverse_routes;

@@ -108,7 +108,7 @@ impl ClusterFile {
             ProcessName::Edge => vec![&mut self.edge.ops],
             ProcessName::Core => vec![&mut self.core.tunnel, &mut self.core.ops],
             // Its ports are in a file of its own.
-            ProcessName::Collector => Vec::new(),
+            ProcessName::Collector | ProcessName::Kmip => Vec::new(),
             ProcessName::Node(number) => {
                 let node = self.node_mut(number).into_iter();
                 node.flat_map(|node| [&mut node.api, &mut node.peer, &mut node.join, &mut node.ops])

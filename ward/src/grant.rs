@@ -1,4 +1,4 @@
-//! What `ward key grant` and `ward secret grant` share: a grant's duration, id and text.
+//! What the commands that grant keys, secrets and KMIP share: a grant's duration, id and text.
 
 use std::time::Duration;
 
@@ -23,6 +23,13 @@ pub(crate) struct GrantDuration {
     permanent: bool,
 }
 
+impl GrantDuration {
+    pub(crate) const PERMANENT: Self = Self {
+        duration: None,
+        permanent: true,
+    };
+}
+
 /// Permits for one identity or role, under one condition.
 pub(crate) struct Grant<'a> {
     /// How its id begins; the cluster recognizes grants by that.
@@ -36,7 +43,26 @@ pub(crate) struct Grant<'a> {
     pub(crate) condition: String,
 }
 
-impl Grant<'_> {
+impl<'a> Grant<'a> {
+    /// Lets an application serve these scopes, or without any all.
+    pub(crate) fn for_kmip(holder: &'a str, principal: String, scopes: &[String]) -> Self {
+        // The empty scope stands for the listeners' certificate.
+        let scopes = Vec::from_iter(scopes.iter().map(|scope| quoted(scope)));
+        let condition = if scopes.is_empty() {
+            r#"context.scope like "*""#.to_owned()
+        } else {
+            format!(r#"["", {}].contains(context.scope)"#, scopes.join(", "))
+        };
+
+        Self {
+            prefix: "grant",
+            holder,
+            principal,
+            actions: &[r#"action == Ward::Action::"ServeKmip""#],
+            condition,
+        }
+    }
+
     /// Puts the policy. The same grant has the same id, so that repeating it restarts its duration.
     pub(crate) async fn put(
         &self,
@@ -48,7 +74,7 @@ impl Grant<'_> {
         put_text(global, client, &id, &text, duration.duration).await
     }
 
-    fn id_and_text(&self) -> (String, String) {
+    pub(crate) fn id_and_text(&self) -> (String, String) {
         let principal = &self.principal;
         let condition = &self.condition;
         let permits = self.actions.iter().map(|actions| {

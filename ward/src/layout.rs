@@ -3,7 +3,7 @@
 //! ```text
 //! DIR/ward.lock   DIR/cluster.toml   DIR/seal/root    DIR/routes.toml
 //! DIR/node-N/     DIR/edge/          DIR/core/        DIR/operator/
-//! DIR/run/*.pid   DIR/log/*.log      DIR/collector/
+//! DIR/run/*.pid   DIR/log/*.log      DIR/collector/   DIR/kmip/   DIR/backups/
 //! ```
 
 use std::fmt;
@@ -23,6 +23,8 @@ pub(crate) enum ProcessName {
     Core,
     /// What the gateways report to; its name is also its id.
     Collector,
+    /// The KMIP listener; its name is also its id.
+    Kmip,
 }
 
 impl fmt::Display for ProcessName {
@@ -32,6 +34,7 @@ impl fmt::Display for ProcessName {
             Self::Edge => out.write_str("edge"),
             Self::Core => out.write_str("core"),
             Self::Collector => out.write_str("collector"),
+            Self::Kmip => out.write_str("kmip"),
         }
     }
 }
@@ -104,17 +107,24 @@ impl Layout {
             ProcessName::Node(_) => "node.toml",
             ProcessName::Edge | ProcessName::Core => "gateway.toml",
             ProcessName::Collector => "collector.toml",
+            // It has options instead of settings, and its identity names it among processes.
+            ProcessName::Kmip => return self.identity(process),
         };
         self.home(process).join(name)
     }
 
-    /// The identity of a gateway or of the collector.
+    /// The identity of a process that is no node.
     pub(crate) fn identity(&self, process: ProcessName) -> PathBuf {
         self.home(process).join("identity")
     }
 
     pub(crate) fn archive(&self) -> PathBuf {
         self.root.join("core").join("archive")
+    }
+
+    /// The target of backups with `--kmip`, unless the nodes have another one.
+    pub(crate) fn backups(&self) -> PathBuf {
+        self.root.join("backups")
     }
 
     /// A join token in use: stored until the identity that it gives is stored.

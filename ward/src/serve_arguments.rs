@@ -1,4 +1,4 @@
-//! `ward node`, `gateway` and `collector`: the processes that `ward up` or systemd starts.
+//! `ward node`, `gateway`, `collector` and `kmip`: the processes that `ward up` or systemd starts.
 
 use std::path::PathBuf;
 
@@ -69,9 +69,13 @@ impl<V: Subcommand, S: Args> FromArgMatches for ServeOrManage<V, S> {
         let Some(verb) = matches.subcommand_name() else {
             return S::from_arg_matches(matches).map(Self::Serve);
         };
-        if matches.value_source("config") == Some(ValueSource::CommandLine) {
+
+        let is_given = |id: &&str| matches.value_source(id) == Some(ValueSource::CommandLine);
+        let present = matches.ids().map(clap::Id::as_str);
+        let mut of_process = present.filter(|id| ["config", "listen"].contains(id));
+        if let Some(option) = of_process.find(is_given) {
             let problem = format!(
-                "--config runs a process: with `{verb}` leave it out, or write it behind that\n"
+                "--{option} runs a process: with `{verb}` leave it out, or write it behind that\n"
             );
             return Err(clap::Error::raw(ErrorKind::ArgumentConflict, problem));
         }

@@ -184,3 +184,6 @@ pub(crate) const CASE_ORDER_WAIT: Duration = Duration::from_secs(10);
 
 /// The pause after a refused link. Anybody can present one, and each is an audit record.
 pub(crate) const LINK_PAUSE: Duration = Duration::from_millis(500);
+
+/// How long the objects of a KMIP scope are waited for. The largest has 200 pages.
+pub(crate) const KMIP_LIST_WAIT: Duration = Duration::from_secs(10);

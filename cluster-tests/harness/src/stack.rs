@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal};
 
+use crate::cluster::clock::Clock;
 use crate::process::ports::free_address;
 use crate::process::service::{is_alive, signal};
 use crate::process::{files, wait};
@@ -25,6 +26,10 @@ pub struct Plan {
     pub archive: bool,
     /// Whether a collector runs, and the gateways report to it.
     pub collector: bool,
+    /// Where a KMIP listener runs.
+    pub kmip: Option<SocketAddr>,
+    /// What all its processes have in their environment beside the usual.
+    pub environment: Vec<(String, String)>,
     /// The log filter, as `WARD_LOG`; the default where there is none.
     pub log: Option<String>,
     /// The longest time for a start.
@@ -44,6 +49,8 @@ impl Plan {
             reverse_routes: Vec::new(),
             archive: true,
             collector: true,
+            kmip: None,
+            environment: Vec::new(),
             log: None,
             start_timeout: wait::DEADLINE,
             slow_timers: true,
@@ -76,6 +83,15 @@ impl Plan {
     pub fn start_timeout(mut self, timeout: Duration) -> Self {
         self.start_timeout = timeout;
         self
+    }
+
+    /// Sets the wall clocks of its processes so far ahead; `None` without libfaketime.
+    #[must_use]
+    pub fn later(mut self, offset: Duration) -> Option<Self> {
+        let clock = Clock::new(self.dir.parent()?, "stack")?;
+        clock.set(offset, true);
+        self.environment = clock.environment();
+        Some(self)
     }
 
     /// The log of `ward up` itself.
@@ -120,6 +136,10 @@ impl Plan {
         if !self.collector {
             command.args(["--collector", "off"]);
         }
+        if let Some(address) = self.kmip {
+            command.args(["--kmip", &address.to_string()]);
+        }
+        command.envs(self.environment.iter().cloned());
         command.arg("--ready-file").arg(&ready);
         for route in &self.routes {
             command.args(["--route", route]);

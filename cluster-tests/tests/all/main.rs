@@ -11,6 +11,7 @@ mod edge_group;
 mod histories;
 mod hosts;
 mod inline;
+mod kmip;
 mod kms_outage;
 mod members;
 mod offline;

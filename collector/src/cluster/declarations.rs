@@ -7,12 +7,13 @@ use common::error::Error;
 use common::reason::Reason;
 use findings::Decisions;
 use findings::assignment::Assignments;
-use findings::evaluation::{Controls, Vlans};
+use findings::evaluation::{Controls, DestroyedObjects, Vlans};
 use findings::patch::Patches;
 use firmware::Approved;
 use inventory::documents::load;
 use inventory::{Declared, Profiles};
 use kms_client::Client;
+use kms_client::kmip::DescribeKmipRequest;
 use segments::limits::ORDER_DECISION_WAIT;
 use segments::load_plan;
 
@@ -115,6 +116,7 @@ impl Declarations {
             secrets: self.optional(client, "the ages of passwords", secrets)?,
             has_device_documents: documents.is_some(),
             vlans: None,
+            kmip: None,
         };
         let (documents, unreadable) = documents.unwrap_or_default();
         let named = documents.into_iter().map(|it| (it.name, it.stored));
@@ -126,7 +128,18 @@ impl Declarations {
             let vlans = Box::pin(Vlans::load(client, &self.declared)).await;
             self.controls.vlans = self.optional(client, "VLANs", vlans)?;
         }
+        if self.controls.secrets.is_some() {
+            self.controls.kmip = self.read_kmip(client).await?;
+        }
         Ok(())
+    }
+
+    async fn read_kmip(&mut self, client: &Client) -> Result<Option<DestroyedObjects>, Error> {
+        match kms_client::kmip::call(client, DescribeKmipRequest {}).await {
+            // Such nodes have no objects, so nothing is missing.
+            Err(error) if error.reason() == Reason::VersionNewer => Ok(None),
+            read => self.optional(client, "KMIP", read.map(DestroyedObjects::new)),
+        }
     }
 
     /// `None` for what an earlier version's policy does not permit, or its nodes do not have. That

@@ -36,7 +36,7 @@ bounds = {connect = ["10.30.0.7"], ports = ["104"]}
 UNMOUNTED = {"is_mounted": False, "is_writable": False, "line": None, "has_timer": False}
 MOUNTED = {**UNMOUNTED, "is_mounted": True, "is_writable": True}
 EMPTY: Table = {
-    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running")),
+    **dict.fromkeys(("cluster", "is_held", "has_operator", "is_node_running", "kmip_names")),
     "shares": {"backups": MOUNTED, "archives": UNMOUNTED},
     "copies": [],
     "marks": [],
@@ -57,7 +57,8 @@ NODE: Table = {**EMPTY, "enrolled": ["node"], "cluster": CLUSTER, "is_node_runni
 SILENT_NODE: Table = {**EMPTY, "enrolled": ["node"]}
 CORE: Table = {**EMPTY, "enrolled": ["gateway"], "settings": {"gateway": CORE_SETTINGS}}
 OPTIONS: Table = {
-    **dict.fromkeys(("archive_copy", "archive_dir", "floating", "is_restore")),
+    **dict.fromkeys(("archive_copy", "archive_dir", "floating", "is_restore", "kmip")),
+    "kmip_names": [],
     "version": "1",
     "uid": 921,
     "keep_days": 30,

@@ -81,6 +81,12 @@ pub(crate) fn title(request: &str, resource: &str) -> String {
         ("ApplyRetention", _) => "delete archived records by a shorter retention at once",
         ("UndeleteSecret", _) => "bring deleted versions of a secret back",
         ("EraseSecret", _) => "erase deleted versions of a secret, which cannot be undone",
+        ("PutKmipClient", _) => "give a KMIP client all keys of a scope",
+        ("SetKmipQuota", _) => "change how many KMIP objects a scope may have",
+        ("SetKmipCertificate", _) => "set the certificate that KMIP clients must trust",
+        ("HideKmipObjects", _) => "destroy KMIP objects, so that their clients lose them",
+        ("UndeleteKmipObjects", _) => "bring destroyed KMIP objects back",
+        ("EraseKmipObjects", _) => "erase destroyed KMIP objects, which cannot be undone",
         ("ConfigureSecret", _) => "change how many versions a secret retains, or its notes",
         _ => {
             let text = request.chars().flat_map(|letter| {

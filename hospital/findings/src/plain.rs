@@ -134,6 +134,7 @@ const CLAUSES: &[(&str, &str)] = &[
     ("clear-text-service", "it uses a network service that has no encryption"),
     ("cut-off", "a firewall may block its traffic, and nobody has chosen that"),
     ("default-name", "it still has its factory name, so it can be confused with others"),
+    ("destroyed-key", "a key of stored data was deleted, so that data cannot be read now"),
     ("disk-space", "a disk of Ward is filling up, so records may soon be lost"),
     ("duplicate-name", "it shares its name with another device, so their data can be mixed up"),
     ("end-of-support", "its software no longer gets security updates"),

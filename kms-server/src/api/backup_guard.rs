@@ -175,6 +175,48 @@ pub(crate) async fn wait_saved<T>(call: &RequestContext, response: T) -> Result<
     Ok(response)
 }
 
+/// Checks that a backup can be written now, for what is acknowledged only once one has it.
+///
+/// # Errors
+/// UNAVAILABLE.
+pub(crate) async fn require_target(node: &Arc<NodeContext>) -> Result<(), ApiError> {
+    if policy(node) == BackupPolicy::Unscheduled {
+        return Err(backups_failing(KMIP_UNSCHEDULED));
+    }
+
+    // The last attempt's result is enough: the write is followed by another.
+    if fault(node).is_none() {
+        return Ok(());
+    }
+    match timeout(WAIT_MAX, can_save(node)).await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(backups_failing(KMIP_REFUSED)),
+        Err(_) => Err(ApiError::new(Reason::Unavailable, KMIP_REFUSED)),
+    }
+}
+
+/// Waits until a backup has every change up to now.
+///
+/// # Errors
+/// UNAVAILABLE. The changes remain, and a repetition of their request waits again.
+pub(crate) async fn require_saved(node: &NodeContext) -> Result<(), ApiError> {
+    let changes = node.replica.read(Index::changes);
+    let is_saved = |index: &Index| index.ever_saved_changes() >= changes;
+
+    if timeout(WAIT_MAX, save_until(node, is_saved)).await == Ok(true) {
+        return Ok(());
+    }
+    let message = "it is stored, but no backup has it yet; see `ward cluster status`";
+    Err(ApiError::new(Reason::Unavailable, message))
+}
+
+/// Waits a moment for a backup of every change up to now, unless none can be expected.
+pub(crate) async fn try_saving(node: &NodeContext) {
+    if fault(node).is_none() && timeout(WAIT_MAX, save_all(node)).await != Ok(true) {
+        tracing::warn!("a change of KMIP is answered before a backup has it");
+    }
+}
+
 /// Forces an increment, and returns whether a backup then has every change up to now.
 async fn save_all(node: &NodeContext) -> bool {
     let changes = node.replica.read(Index::changes);
@@ -214,3 +256,7 @@ const REWRAP_REFUSED: &str = "scheduled backups fail, and no backup is known to 
 const WRITE_REFUSED: &str = "no backup can be written now, and refuse_unsaved_keys is set; try \
     again after the target is repaired (`ward cluster status`). Operators can still rotate keys \
     and secrets";
+const KMIP_UNSCHEDULED: &str = "a key is stored only if a backup can have it; add [backup] to the \
+    node.toml of every node";
+const KMIP_REFUSED: &str = "a key is stored only if a backup can have it, and none can be written \
+    now; `ward cluster status` says why";

@@ -18,6 +18,7 @@ use ward_proto::v1::Ailment;
 
 use crate::api::error::ApiError;
 use crate::api::forwarded_write::{ForwardedResult, ForwardedWrite};
+use crate::api::kmip_listeners::KmipListeners;
 use crate::api::node_backups::NodeBackups;
 use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
@@ -83,6 +84,7 @@ pub(crate) struct NodeContext {
     pub(crate) audit_readers: RecentReaders,
     /// The calls of identities that the cluster does not accept.
     pub(crate) refused_calls: RefusedCalls,
+    pub(crate) kmip: KmipListeners,
     pub(crate) provider_keys: ProviderKeys,
     pub(crate) peers: NodeClients,
     /// Executes what handlers forward to the leader, where this node leads.

@@ -65,6 +65,13 @@ pub(crate) fn with_remedy(principal: &Principal, denied: Denied) -> ApiError {
     if denied.because != DenialReason::NoPolicy || !needs_explicit_grant(principal, action) {
         return denied.into();
     }
+    if action == Action::ServeKmip {
+        let message = format!(
+            "ServeKmip is not allowed: no policy that names it permits this scope. An \
+             administrator grants it to an application: `ward kmip grant app:{id}`"
+        );
+        return ApiError::new(Reason::Denied, message);
+    }
     if action == Action::ReadSecret {
         // An application reads its secret again at each start.
         let (role, duration) = if principal.kind == PrincipalKind::App {

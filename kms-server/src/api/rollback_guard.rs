@@ -8,7 +8,7 @@ use crate::api::backup_schedule::fault;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::backup::Rollback;
-use crate::state::commands::{Command, SecretChange};
+use crate::state::commands::{Command, DeletionStep, SecretChange};
 use crate::state::{Index, Outcome, Proposal, RecordId, apply};
 
 /// Checks a command that was decided, before anybody is asked to approve it.
@@ -46,6 +46,7 @@ pub(crate) fn check(node: &NodeContext, command: &Command) -> Result<(), ApiErro
 
 fn is_erasure(command: &Command) -> bool {
     matches!(command, Command::ChangeSecret(it) if matches!(it.change, SecretChange::Erase(_)))
+        || matches!(command, Command::ChangeKmipDeletion(it) if it.step == DeletionStep::Erase)
 }
 
 fn erasure_refused(node: &NodeContext, rollback: Rollback) -> ApiError {

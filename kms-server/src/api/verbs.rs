@@ -19,8 +19,8 @@ use crate::api::verb_modes::{Mode, ServedBy, approvable, serve, services};
 use crate::api::verb_service::{self, Endpoint};
 use crate::api::{
     access, approvals, audit, authorities, backup_guard, backups, cluster, crypto, destructions,
-    devices, documents, gateways, identities, keys, logins, policies, quotas, register, rewraps,
-    routes, seals, secrets,
+    devices, documents, gateways, identities, keys, kmip, logins, policies, quotas, register,
+    rewraps, routes, seals, secrets,
 };
 use crate::limits::{BATCH_BYTES_MAX, REQUEST_BYTES_MAX};
 
@@ -92,6 +92,13 @@ services! {
     v1::secret_service_server, Unsealed, REQUEST_BYTES_MAX {
         ListSecretsRequest: Read = secrets::list::list;
         ReadSecretRequest: KeyUse = crypto::read_secret::read;
+    }
+
+    v1::kmip_service_server, Unsealed, REQUEST_BYTES_MAX {
+        AdmitKmipClientRequest: Read = kmip::locate::admit;
+        ReadKmipObjectRequest: KeyUse = crypto::read_kmip::read;
+        LocateKmipObjectsRequest: Read = kmip::locate::locate;
+        ListKmipObjectsRequest: Read = kmip::describe::list;
     }
 
     v1::access_service_server, Unsealed, REQUEST_BYTES_MAX {
@@ -195,6 +202,22 @@ services! {
         UndeleteSecretRequest: Write = secrets::deletion::undelete;
         EraseSecretRequest: Write = secrets::deletion::erase;
         ConfigureSecretRequest: Write = secrets::changes::configure;
+    }
+
+    admin::kmip_admin_service_server, Leader, REQUEST_BYTES_MAX {
+        CreateKmipObjectRequest: Write = kmip::objects::create;
+        ChangeKmipObjectsRequest: Write = kmip::objects::change;
+        DestroyKmipObjectRequest: Write = kmip::objects::destroy;
+        RecordKmipUseRequest: Write = kmip::objects::record_use;
+        FollowKmipRequest: KeyUse = crypto::read_kmip::follow;
+        DescribeKmipRequest: Read = kmip::describe::describe;
+        PutKmipClientRequest: Write = kmip::settings::put_client;
+        RevokeKmipClientRequest: Write = kmip::settings::revoke_client;
+        SetKmipQuotaRequest: Write = kmip::settings::set_quota;
+        SetKmipCertificateRequest: Write = kmip::certificate::set;
+        HideKmipObjectsRequest: Write = kmip::deletion::hide;
+        UndeleteKmipObjectsRequest: Write = kmip::deletion::undelete;
+        EraseKmipObjectsRequest: Write = kmip::deletion::erase;
     }
 
     admin::cluster_admin_service_server, Leader, REQUEST_BYTES_MAX {
@@ -370,7 +393,7 @@ impl Verb {
             || ["DisableKey", "RevokeGateway", "RevokeDevice", "ContainDevice", "CancelDestruction",
                 "PutPolicy", "DeletePolicy", "ListPolicies", "DescribePolicy", "ListIdentities",
                 "RevokeIdentity", "DeleteLoginProvider", "Logout", "PreviewCutOff",
-                "RevokeConsoleLinks"]
+                "RevokeConsoleLinks", "RevokeKmipClient", "DescribeKmip"]
                 .contains(&self.name)
     }
 
@@ -438,7 +461,7 @@ mod tests {
             let verb = Verb::of_path(path).unwrap_or_else(|| panic!("{path} is no verb"));
             assert!(path.ends_with(&format!("/{}", verb.name)), "{path}");
         }
-        assert_eq!(paths.len(), 152);
+        assert_eq!(paths.len(), 169);
     }
 
     // In another mode, a caller that gives up could leave a write without an audit record.

@@ -97,7 +97,8 @@ impl From<Refusal> for ApiError {
         let reason = match refusal {
             Refusal::AlreadyBegun | Refusal::IdExists => Reason::IdExists,
             Refusal::NotBegun => Reason::Unavailable,
-            Refusal::NameTaken | Refusal::IdIsGroup | Refusal::GroupIsGateway => Reason::NameTaken,
+            Refusal::NameTaken | Refusal::IdIsGroup | Refusal::GroupIsGateway
+            | Refusal::KmipNameTaken | Refusal::KmipKeyTaken => Reason::NameTaken,
             Refusal::NameInvalid
             | Refusal::IdempotencyReused
             | Refusal::TooLarge
@@ -128,10 +129,18 @@ impl From<Refusal> for ApiError {
             | Refusal::GroupFull
             | Refusal::GroupFixed
             | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
-            | Refusal::RevokedListed
+            | Refusal::RevokedListed | Refusal::KmipScopeFixed | Refusal::KmipClientsFull
+            | Refusal::KmipQuotaInvalid | Refusal::KmipScopeFull | Refusal::KmipObjectInvalid
+            | Refusal::KmipObjectActive | Refusal::KmipObjectNotDestroyed
+            | Refusal::KmipScopeNotFound | Refusal::KmipClientNotFound
             | Refusal::ArchivesFull => Reason::InvalidArgument,
             Refusal::SecretNotFound | Refusal::SecretVersionNotFound
-            | Refusal::SecretVersionNotHidden => Reason::ObjectNotFound,
+            | Refusal::SecretVersionNotHidden
+            | Refusal::KmipObjectNotFound => Reason::ObjectNotFound,
+            Refusal::KmipClientRefused => {
+                let denied = Self::new(Reason::Denied, refusal.to_string());
+                return denied.with_detail(ErrorDetail::KmipClientRefused);
+            }
             Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
             Refusal::ApproverUnfit | Refusal::ApproverUnlisted | Refusal::TwoConsoles
             | Refusal::LoginNameTaken => Reason::Denied,

@@ -273,13 +273,13 @@ fn trust_domain_of(certificate: &X509Certificate<'_>) -> Option<String> {
 
 /// The first method of RFC 5280, section 4.2.1.2, so that a CA that ignores the identifier in a
 /// request computes the same. It only helps to find an issuer, and protects nothing.
-fn key_identifier(key: &impl PublicKeyData) -> KeyIdMethod {
+pub(super) fn key_identifier(key: &impl PublicKeyData) -> KeyIdMethod {
     let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, key.der_bytes());
     KeyIdMethod::PreSpecified(hash.as_ref().to_vec())
 }
 
 /// 126 random bits: positive, never zero, always 16 bytes long (RFC 5280 section 4.1.2.2).
-fn serial() -> Result<[u8; 16], CaError> {
+pub(super) fn serial() -> Result<[u8; 16], CaError> {
     let mut serial = [0; 16];
     SystemRandom::new()
         .fill(&mut serial)
@@ -288,7 +288,7 @@ fn serial() -> Result<[u8; 16], CaError> {
     Ok(serial)
 }
 
-fn name(common_name: &str) -> DistinguishedName {
+pub(super) fn name(common_name: &str) -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::CommonName, common_name);
     name
@@ -305,7 +305,7 @@ fn whole_seconds(ms: u64) -> u64 {
     ms.min(LAST_MS) / 1_000 * 1_000
 }
 
-fn hold(parameters: &mut CertificateParams, from_ms: u64, to_ms: u64) {
+pub(super) fn hold(parameters: &mut CertificateParams, from_ms: u64, to_ms: u64) {
     let date = |ms| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_millis(whole_seconds(ms));
     parameters.not_before = date(from_ms);
     parameters.not_after = date(to_ms);

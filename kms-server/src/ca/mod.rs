@@ -7,12 +7,14 @@
 pub use authority::{Authority, Issued, Marks};
 pub use chain::is_issued_by;
 pub use error::CaError;
+pub(crate) use kmip::KmipAuthority;
 pub use request::CertificateRequest;
 pub use server_names::ServerNames;
 
 mod authority;
 pub(crate) mod chain;
 mod error;
+mod kmip;
 mod lifetime;
 mod request;
 mod server_names;

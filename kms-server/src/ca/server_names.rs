@@ -13,7 +13,7 @@ use x509_parser::prelude::FromDer;
 
 use crate::config::HostPort;
 
-/// The DNS names and addresses of one node.
+/// The DNS names and addresses of one node, or of the KMIP listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServerNames {
     pub(super) dns: Vec<String>,
@@ -44,6 +44,34 @@ impl ServerNames {
             Err(_) => {}
         }
         names
+    }
+
+    /// `None` if one of the hosts is neither a DNS name nor an address.
+    pub(crate) fn of_hosts(hosts: &[String]) -> Option<Self> {
+        let mut names = Self::default();
+        for host in hosts {
+            match host.parse() {
+                Ok(address) => names.addresses.push(address),
+                Err(_) if is_dns_name(host) && host.len() <= DNS_NAME_BYTES_MAX => {
+                    names.dns.push(host.to_ascii_lowercase());
+                }
+                Err(_) => return None,
+            }
+        }
+        Some(names)
+    }
+
+    /// Whether they include all names of a certificate.
+    pub(crate) fn include_those_of(&self, certificate: &[u8]) -> bool {
+        net::tls::PinnedCertificate::read(&certificate.into())
+            .and_then(|certificate| Self::of_hosts(&certificate.host_names))
+            .is_some_and(|former| {
+                former.dns.iter().all(|name| self.dns.contains(name))
+                    && former
+                        .addresses
+                        .iter()
+                        .all(|it| self.addresses.contains(it))
+            })
     }
 
     /// Whether a certificate lacks one of them, or cannot be read.
@@ -80,6 +108,8 @@ fn is_dns_name(host: &str) -> bool {
     let mut labels = host.split('.');
     labels.all(|label| !label.is_empty() && label.bytes().all(of_name))
 }
+
+const DNS_NAME_BYTES_MAX: usize = 253;
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,7 @@ use crate::policy::{Action, Authorized};
 use crate::state::{RecordPath, Sealed};
 
 impl CryptoEngine {
-    /// Opens the value of a version.
+    /// Opens the value of a secret or of a KMIP object.
     ///
     /// # Errors
     /// As [`Self::open_record`].
@@ -17,7 +17,7 @@ impl CryptoEngine {
         path: &RecordPath,
         sealed: &Sealed,
     ) -> Result<UnauditedSecret<SecretBytes>, CryptoError> {
-        if authorized.action() != Action::ReadSecret {
+        if ![Action::ReadSecret, Action::ServeKmip].contains(&authorized.action()) {
             return Err(CryptoError::NotAuthorized);
         }
         self.open_record(path, sealed).map(UnauditedSecret::new)

@@ -10,6 +10,7 @@ use net::identity::{Identity, IdentityDir};
 use tokio_util::sync::CancellationToken;
 
 use crate::api::context::NodeContext;
+use crate::api::kmip_listeners::KmipListeners;
 use crate::api::node_backups::NodeBackups;
 use crate::api::node_checks::NodeChecks;
 use crate::api::node_clients::NodeClients;
@@ -107,6 +108,7 @@ pub(super) async fn assemble(
         audit_readers: RecentReaders::default(),
         provider_keys: ProviderKeys::new(),
         refused_calls: RefusedCalls::default(),
+        kmip: KmipListeners::default(),
         peers: NodeClients::new(connector, config.timer_factor),
         execute_forwarded: crate::api::execute_forwarded::execute,
         writes: WriteTasks::new(),

@@ -13,6 +13,7 @@ use common::reason::Reason;
 use common::status::Status;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 
+use crate::api::confirmed_time::evidence;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::finish_public;
@@ -28,7 +29,6 @@ use crate::crypto::CryptoError;
 use crate::node::backup_forks::Forks;
 use crate::node::backup_retention::{Removals, expire};
 use crate::node::backup_rollback;
-use crate::node::confirmed_time::evidence;
 use crate::node::layout::Layout;
 use crate::node::periodic::{leads_unsealed, pause};
 use crate::policy::Action;

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use common::confirmed_time::UNCONFIRMED;
 
 use crate::api::backups::list::{mark_incomplete, remove_files};
+use crate::api::confirmed_time::evidence;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::finish_public;
 use crate::api::retention::Job;
 use crate::node::backup_forks::Forks;
-use crate::node::confirmed_time::evidence;
 use crate::policy::Action;
 use crate::state::{BackupId, BackupRecord};
 

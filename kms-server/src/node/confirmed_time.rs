@@ -1,11 +1,10 @@
-//! The time by which the background jobs of a node delete (ADR 0066).
+//! Follows the clock by which a node deletes (ADR 0066).
 
 use std::time::Duration;
 
 use crate::api::context::NodeContext;
-use crate::api::retention::Evidence;
-use crate::api::{documents, key_peers};
-use crate::node::periodic::{agreed_ms, pause};
+use crate::api::documents;
+use crate::node::periodic::pause;
 
 /// Records jumps of the clock and applies operators' confirmations, until the node drains.
 pub(super) async fn clock_loop(node: &NodeContext) {
@@ -20,13 +19,6 @@ pub(super) async fn clock_loop(node: &NodeContext) {
         never = clock.run(warn) => match never {},
         () = confirm => {}
     }
-}
-
-/// What the members know. Without the clocks of most voters, no time counts as passed.
-pub(super) async fn evidence(node: &NodeContext) -> Evidence {
-    let (mut evidence, agreed_ms) = tokio::join!(key_peers::evidence(node), agreed_ms(node));
-    evidence.now_ms = evidence.now_ms.min(agreed_ms.unwrap_or_default());
-    evidence
 }
 
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(500);

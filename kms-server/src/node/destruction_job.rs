@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use envelope::id::{KeyId, KeyVersion};
 
+use crate::api::confirmed_time::evidence;
 use crate::api::context::NodeContext;
 use crate::api::destructions::obstacles::Waiting;
 use crate::api::destructions::status::certified;
@@ -16,7 +17,6 @@ use crate::api::request::{finish, record_text};
 use crate::api::retention::Job;
 use crate::audit::AuditRecord;
 use crate::node::backup_rollback;
-use crate::node::confirmed_time::evidence;
 use crate::node::periodic::{leads_unsealed, pause};
 use crate::state::Proposal;
 use crate::state::commands::{AdvanceDestruction, Command, DestructionStep, RecordKeyUses};

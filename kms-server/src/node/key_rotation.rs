@@ -16,10 +16,10 @@ use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::time::MissedTickBehavior;
 
 use crate::api::backup_guard::is_target_ready;
+use crate::api::confirmed_time::agreed_ms;
 use crate::api::context::NodeContext;
 use crate::api::keys::scheduled_rotation::{DueRotation, rotate_due};
 use crate::node::backup_rollback;
-use crate::node::periodic::agreed_ms;
 use crate::raft::peer::LeaderFitness;
 
 /// Checks once a second until the node drains.

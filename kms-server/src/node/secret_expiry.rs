@@ -8,6 +8,7 @@ use std::time::Duration;
 use common::confirmed_time::UNCONFIRMED;
 use common::secret::UNDELETE_PERIOD;
 
+use crate::api::confirmed_time::evidence;
 use crate::api::context::NodeContext;
 use crate::api::error::ApiError;
 use crate::api::request::finish;
@@ -15,7 +16,6 @@ use crate::api::retention::{Evidence, Job};
 use crate::api::secrets::write::versions_note;
 use crate::backup::Rollback;
 use crate::node::backup_rollback;
-use crate::node::confirmed_time::evidence;
 use crate::node::periodic::{leads_unsealed, pause};
 use crate::state::Index;
 use crate::state::commands::{Command, ExpireSecretVersions};

@@ -257,8 +257,9 @@ fn is_change(line: &Line) -> bool {
 }
 
 const OTHER_CHANGES: [&str; 4] = ["Join", "EndPlain", "ProveSeal", "DestroyKey"];
-/// Steps towards a change, which has a record of its own, the upkeep of backups, and sessions.
-const NEVER_REPEATED: [&str; 9] = [
+/// Steps towards a change, which has a record of its own, the upkeep of backups, sessions, uses.
+const NEVER_REPEATED: [&str; 10] = [
+    "RecordKmipUse",
     "Logout",
     "CreateConsoleLink",
     "UseConsoleLink",

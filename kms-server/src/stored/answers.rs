@@ -168,6 +168,7 @@ fn later_refusals() -> Vec<Refusal> {
         logins::REFUSALS,
         secrets::REFUSALS,
         super::bindings::REFUSALS,
+        super::kmip::REFUSALS,
     ]
     .concat()
 }

@@ -33,6 +33,7 @@ fn commands_keep_their_bytes() {
     commands.extend(super::secrets::commands());
     commands.extend(super::bindings::commands());
     commands.extend(super::logins::commands());
+    commands.extend(super::kmip::commands());
     commands.push(Command::SetTimeBack(crate::state::commands::SetTimeBack {
         to_ms: 2,
         policy_epoch: 3,

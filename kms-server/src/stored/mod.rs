@@ -15,6 +15,7 @@ mod commands;
 mod documents;
 mod forwarded;
 mod groups;
+mod kmip;
 mod local_orders;
 mod logins;
 mod offline;

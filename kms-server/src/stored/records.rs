@@ -78,6 +78,7 @@ fn record_ids_keep_their_bytes() {
         super::secrets::ids(),
         super::bindings::ids(),
         super::logins::ids(),
+        super::kmip::ids(),
         vec![RecordId::LatestDate, RecordId::ArchiveFormat],
     ];
     check("RecordId", &[&ids[..], &later.concat()].concat());
@@ -127,6 +128,7 @@ fn records_keep_their_bytes() {
     records.extend(super::secrets::records());
     records.extend(super::bindings::records());
     records.extend(super::logins::records());
+    records.extend(super::kmip::records());
     records.push(Record::LatestDate(1));
     check("Record", &records);
 }

@@ -34,6 +34,8 @@ pub enum ErrorDetail {
     Lockout,
     /// The key or its version was destroyed, and not only disabled.
     KeyDestroyed,
+    /// It is the KMIP client that the cluster does not accept, and not the listener that calls.
+    KmipClientRefused,
 }
 
 impl ErrorDetail {

@@ -28,6 +28,7 @@ pub mod generation;
 pub mod ids;
 #[warn(missing_docs)]
 pub mod key_protection;
+pub mod kmip;
 pub mod known_store;
 pub mod local_order;
 pub mod local_time;

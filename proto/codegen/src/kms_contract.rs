@@ -27,6 +27,7 @@ const FILES: &[&str] = &[
     "ward/v1/access.proto",
     "ward/v1/secrets.proto",
     "ward/v1/login.proto",
+    "ward/v1/kmip.proto",
     "ward/admin/v1/keys.proto",
     "ward/admin/v1/devices.proto",
     "ward/admin/v1/tokens.proto",
@@ -46,6 +47,7 @@ const FILES: &[&str] = &[
     "ward/admin/v1/logins.proto",
     "ward/admin/v1/authorities.proto",
     "ward/admin/v1/register.proto",
+    "ward/admin/v1/kmip.proto",
     "ward/peer/v1/keys.proto",
     "ward/peer/v1/peer.proto",
 ];

@@ -22,12 +22,13 @@ pub enum Area {
     Disks,
     Ledgers,
     Versions,
+    Kmip,
     /// It does not report to the nodes, so the tool asks it.
     Collector,
 }
 
 impl Area {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Quorum,
         Self::Seals,
         Self::Gateways,
@@ -38,6 +39,7 @@ impl Area {
         Self::Disks,
         Self::Ledgers,
         Self::Versions,
+        Self::Kmip,
         Self::Collector,
     ];
 
@@ -55,6 +57,7 @@ impl Area {
             Self::Disks => "disks",
             Self::Ledgers => "ledgers",
             Self::Versions => "versions",
+            Self::Kmip => "kmip",
             Self::Collector => "collector",
         }
     }
@@ -72,6 +75,7 @@ impl Area {
             Self::Disks => "each node and gateway reported enough space",
             Self::Ledgers => "each archive agrees with its anchor in the cluster",
             Self::Versions => "all nodes and gateways run the same version",
+            Self::Kmip => "each listener has reported that it has the certificate",
             Self::Collector => "it answered, and has no fault",
         }
     }

@@ -174,6 +174,7 @@ impl AreaResults {
             Subject::NodeSeal(id) => (Area::Seals, Owner::Node(*id)),
             Subject::Group(id) | Subject::Gateway(id) => (Area::Gateways, Owner::Named(id.clone())),
             Subject::FormerArchives | Subject::Retention => (Area::Ledgers, Owner::Cluster),
+            Subject::Kmip => (Area::Kmip, Owner::Cluster),
             Subject::Paths => (Area::Routes, Owner::Cluster),
             Subject::Delivery(_) => (Area::Delivery, Owner::Cluster),
             Subject::NodeBackups(id) => (Area::Backups, Owner::Node(*id)),

@@ -48,6 +48,7 @@ fn site() -> GetClusterStatusResponse {
         disks: disks(90),
         program: program("0.4.0", false),
         backup_status: Some(Status::observed_now("it wrote").into()),
+        kmip_status: Some(Status::observed_now("it serves").into()),
         ..v1::NodeStatus::default()
     };
     GetClusterStatusResponse {
@@ -140,6 +141,9 @@ fn each_problem_fails_its_own_area() {
     check("versions warning", |status| {
         report(status).rules_program = program("0.4.0", true)
     });
+    check("kmip bad", |status| {
+        status.nodes[2].kmip_status = Some(Status::bad("a listener is silent", "").into());
+    });
     check("backups bad", |status| {
         status.nodes[2].backup_status = Some(Status::bad("it has no [backup]", "").into());
     });
@@ -204,6 +208,11 @@ fn what_the_site_does_not_use_passes() {
             ..failing_route()
         };
         delivery(status).routes.push(absent);
+    });
+    check("kmip unused", |status| {
+        for node in &mut status.nodes {
+            node.kmip_status = None;
+        }
     });
     check("ledgers unused", |status| {
         report(status).set_ledger(LedgerState::NoArchive)

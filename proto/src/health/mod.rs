@@ -16,6 +16,7 @@ mod delivery;
 mod disks;
 mod floating;
 mod gateways;
+mod kmip;
 mod nodes;
 mod problem;
 mod programs;
@@ -74,6 +75,7 @@ impl Health {
         verdicts.extend(backups::assess(status, now_ms));
         verdicts.extend(seals::assess(status));
         verdicts.extend(retention::assess(status));
+        verdicts.extend(kmip::assess(status));
 
         Self {
             area_results: AreaResults::collect(status, &verdicts, &disks),

@@ -45,6 +45,8 @@ pub enum Subject {
     NodeSeal(u64),
     /// Whether the nodes can unseal without people after a restart.
     AutomaticSeals,
+    /// The KMIP listeners and their certificate. Only if there is a client.
+    Kmip,
 }
 
 /// A process that reports its disks to the cluster.

@@ -10,11 +10,12 @@ use crate::tree::File;
 pub const LIST: &str = "tools/tidy/crates.txt";
 
 /// The top folders of the product, the lowest first. A crate uses only its own and lower ones.
-const FOLDERS: [&str; 10] = [
+const FOLDERS: [&str; 11] = [
     "libs",
     "proto",
     "kms-client",
     "agent",
+    "kmip",
     "kms-server",
     "gateway-proxy",
     "hospital",

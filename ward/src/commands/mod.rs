@@ -28,6 +28,7 @@ mod harden;
 mod identities;
 mod join;
 mod keys;
+mod kmip;
 mod login;
 mod manual;
 mod models;
@@ -80,6 +81,7 @@ use self::join::enroll::EnrollArguments;
 use self::join::init::InitArguments;
 use self::join::token::TokenVerb;
 use self::keys::KeyVerb;
+use self::kmip::{KmipVerb, ListenerArguments};
 use self::login::LoginArguments;
 use self::login::provider::ProviderVerb;
 use self::manual::{CompletionsArguments, ManArguments};
@@ -209,6 +211,11 @@ pub(crate) enum Verb {
     /// Runs beside one application, with the identity in --data-dir, until it is stopped. Clients
     /// of Vault use transit and KV version 2 through it. With --archive-dir it serves archives too.
     Agent(AgentArguments),
+    /// Serve keys to storage arrays, hypervisors and databases.
+    ///
+    /// Alone, it runs a listener for KMIP 1.0 to 1.4, with the identity of an application in
+    /// --data-dir, until it is stopped.
+    Kmip(ServeOrManage<KmipVerb, ListenerArguments>),
     /// Keep passwords of devices, and other secrets.
     #[command(subcommand)]
     Secret(SecretVerb),
@@ -389,6 +396,7 @@ impl Cli {
             | Verb::VerifyMac(_)
             | Verb::Random(_)
             | Verb::Agent(_)
+            | Verb::Kmip(_)
             | Verb::Secret(_)
             | Verb::Policy(_)
             | Verb::Approve(_)
@@ -422,6 +430,7 @@ impl Verb {
             Self::Up(_)
                 | Self::TestMessage(TestMessageVerb::Receive(_))
                 | Self::Agent(_)
+                | Self::Kmip(ServeOrManage::Serve(_))
                 | Self::Segment(SegmentVerb::Follow(_))
                 | Self::Vlan(VlanVerb::Follow(_))
                 | Self::Node(ServeOrManage::Serve(_))
@@ -477,6 +486,7 @@ pub(crate) fn run(cli: Cli, warnings: &[String]) -> Result<(), Failure> {
         Verb::VerifyMac(arguments) => call_kms(&global, crypto::verify_mac(&global, arguments)),
         Verb::Random(arguments) => call_kms(&global, crypto::random(&global, arguments)),
         Verb::Agent(arguments) => agent::run(&global, arguments, warnings),
+        Verb::Kmip(command) => kmip::run(&global, command, warnings),
         Verb::Secret(verb) => call_kms(&global, secrets::run(&global, verb)),
         Verb::Identity(command) => identities::run(&global, command),
         Verb::Harden(arguments) => call_kms(&global, harden::run(&global, arguments)),

@@ -25,7 +25,7 @@ pub(super) const GROUPS: [(&str, &str); 7] = [
     ),
     (
         "Use keys",
-        "key encrypt decrypt sign verify mac verify-mac random agent",
+        "key encrypt decrypt sign verify mac verify-mac random agent kmip",
     ),
     (
         "Install and operate",

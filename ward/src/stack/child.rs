@@ -57,18 +57,18 @@ impl Child {
         let (log, out) = LogMark::open(&layout.log(name))?;
         let (readiness, address) =
             Listener::bind().map_err(|error| Failure::io("the readiness socket", &error))?;
-        let verb = match name {
-            ProcessName::Node(_) => "node",
-            ProcessName::Edge | ProcessName::Core => "gateway",
-            ProcessName::Collector => "collector",
+        let command = match name {
+            ProcessName::Node(_) => ["node", "--config"],
+            ProcessName::Edge | ProcessName::Core => ["gateway", "--config"],
+            ProcessName::Collector => ["collector", "--config"],
+            ProcessName::Kmip => ["kmip", "--data-dir"],
         };
         let same_log = out
             .try_clone()
             .map_err(|error| Failure::io("the child's log", &error))?;
         let mut process = Command::new(OWN_PROGRAM)
             .arg0("ward")
-            .arg(verb)
-            .arg("--config")
+            .args(command)
             .arg(layout.config(name))
             .arg("--supervised")
             .args(flags)

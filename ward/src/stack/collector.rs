@@ -122,7 +122,7 @@ pub(super) async fn list_routes(plan: &Plan) -> Option<(RouteList, Vec<StoredRev
 }
 
 /// Also while the cluster of an older release has yet to raise its format.
-async fn repeat<F: Future<Output = Result<(), Failure>>>(
+pub(super) async fn repeat<F: Future<Output = Result<(), Failure>>>(
     step: impl Fn() -> F,
 ) -> Result<(), Failure> {
     let mut backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));

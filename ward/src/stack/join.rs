@@ -139,7 +139,7 @@ pub(crate) fn print_refused(plan: &Plan, name: ProcessName, failure: &Failure) {
     ));
 }
 
-/// Gives a gateway or the collector its identity, unless it has one.
+/// Gives a process that is no node its identity, unless it has one.
 pub(crate) async fn enroll(
     plan: &Plan,
     status: &StartupStatus,
@@ -243,13 +243,13 @@ async fn token(plan: &Plan, name: ProcessName) -> Result<Zeroizing<String>, Fail
     let (role, id) = match name {
         ProcessName::Node(_) => (Role::Node, None),
         ProcessName::Edge | ProcessName::Core => (Role::Gateway, Some(name.to_string())),
-        ProcessName::Collector => (Role::App, Some(name.to_string())),
+        ProcessName::Collector | ProcessName::Kmip => (Role::App, Some(name.to_string())),
     };
 
     let client = operator::client(plan).await?;
     let former = match name {
         ProcessName::Node(number) => former(plan, &client, number).await?,
-        ProcessName::Edge | ProcessName::Core | ProcessName::Collector => None,
+        ProcessName::Edge | ProcessName::Core | ProcessName::Collector | ProcessName::Kmip => None,
     };
     let created = match former {
         Some(former) => client.create_replacement_token(former, TOKEN_TTL).await?,

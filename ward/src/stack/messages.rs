@@ -41,6 +41,7 @@ pub(crate) fn running(stack: &Stack, listed: Option<ClusterRoutes>, took: Durati
     let ops = local(cluster.edge.ops);
     print_note(format_args!("  edge     metrics http://{ops}/metrics"));
     print_collector(stack);
+    print_kmip(stack);
     match plan.archive() {
         ArchiveMode::On => print_note("Archive: on"),
         ArchiveMode::Off => print_note("Archive: off, payloads are not stored"),
@@ -81,6 +82,24 @@ pub(crate) fn running(stack: &Stack, listed: Option<ClusterRoutes>, took: Durati
         }
     }
     print_note("Ctrl-C stops everything; the same command brings it back.");
+}
+
+fn print_kmip(stack: &Stack) {
+    let Some(address) = stack.plan().kmip() else {
+        return;
+    };
+    if stack.status().missing(&[ProcessName::Kmip]).is_empty() {
+        print_note(format_args!(
+            "  kmip     clients {address}; see `ward kmip status`"
+        ));
+        return;
+    }
+
+    let log = stack.plan().layout().log(ProcessName::Kmip);
+    print_note(format_args!(
+        "  kmip     is not running; see {}",
+        log.display()
+    ));
 }
 
 fn print_collector(stack: &Stack) {

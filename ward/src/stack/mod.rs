@@ -2,7 +2,7 @@
 //!
 //! `create_cluster` makes the cluster, `join` adds nodes, gateways and devices, `supervise`
 //! restarts each process (`child`) as the `plan` has it, `startup` has their phases, `running`
-//! stops them. `collector` adds the one process that the stack can do without. `operator` is for
+//! stops them. `collector` and `kmip` add what the stack can do without. `operator` is for
 //! the steps that the processes' own identities cannot do.
 
 mod child;
@@ -10,6 +10,7 @@ mod collector;
 mod collector_ports;
 mod create_cluster;
 mod join;
+mod kmip;
 mod messages;
 mod operator;
 pub(crate) mod options;
@@ -87,6 +88,7 @@ pub(crate) fn run(dir: &Path, arguments: UpArguments) -> Result<(), Failure> {
         tls: arguments.tls.with_saved(given_tls, &layout)?,
         archive: arguments.archive,
         collector: arguments.collector,
+        kmip: arguments.kmip,
         core_address: arguments.core_address,
         operator: arguments.operator,
     };
@@ -131,6 +133,7 @@ async fn bring_up(
     let begun = sys::clock::monotonic();
     let names: Vec<_> = [ProcessName::Edge, ProcessName::Core, ProcessName::Collector]
         .into_iter()
+        .chain([ProcessName::Kmip])
         .chain(plan.cluster().node_names())
         .collect();
     stale_processes::clear(plan.layout(), &names).await?;
@@ -139,6 +142,7 @@ async fn bring_up(
         print_note(format_args!("The collector is not started: {failure}"));
     }
     start::start(stack).await?;
+    Box::pin(kmip::start(stack)).await;
     // Only now: a start that fails leaves the routes of the last one that worked.
     if !plan.has_saved_routes() {
         saved_routes::store(plan.layout(), plan.listeners())?;

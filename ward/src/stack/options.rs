@@ -36,6 +36,7 @@ pub(crate) struct UpOptions {
     pub(crate) tls: TlsProfiles,
     pub(crate) archive: ArchiveMode,
     pub(crate) collector: CollectorMode,
+    pub(crate) kmip: Option<SocketAddr>,
     /// Where the edge reaches the core, when not at its own port.
     pub(crate) core_address: Option<SocketAddr>,
     /// The folder of another operator than the first.
@@ -75,6 +76,10 @@ pub(crate) struct UpArguments {
     /// Whether a collector runs, which stores what the gateways observe of devices.
     #[arg(long, value_name = "on|off", value_enum, default_value = "on")]
     pub(crate) collector: CollectorMode,
+    /// Also serve KMIP at this address, such as 127.0.0.1:5696. Unless the nodes have a target for
+    /// backups, they then write them into the data directory.
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) kmip: Option<SocketAddr>,
     /// Written when every edge listener is bound and its policy loaded.
     #[arg(long, value_name = "FILE")]
     pub(crate) ready_file: Option<PathBuf>,

@@ -4,6 +4,7 @@
 //! uses by now, and rewrites every file that has it.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -87,6 +88,11 @@ impl Plan {
         self.options.archive
     }
 
+    /// Where the KMIP listener listens; `None` without one.
+    pub(crate) fn kmip(&self) -> Option<SocketAddr> {
+        self.options.kmip
+    }
+
     /// The cluster's file as it is now.
     pub(crate) fn cluster(&self) -> ClusterFile {
         self.locked().clone()
@@ -166,6 +172,10 @@ impl Plan {
         if let ProcessName::Node(_) | ProcessName::Collector = name {
             return Vec::new();
         }
+        if name == ProcessName::Kmip {
+            return Vec::from_iter(self.kmip().map(|address| format!("--listen={address}")));
+        }
+
         let collector = self.collector().into_iter().flat_map(|it| [it.api, it.ops]);
         let ports = self.cluster().into_ports().into_iter().chain(collector);
         let ports: Vec<_> = ports.map(|port| port.to_string()).collect();
@@ -188,6 +198,7 @@ impl Plan {
             return match name {
                 ProcessName::Edge => self.check_listeners(RouteDirection::ToService),
                 ProcessName::Core => self.check_listeners(RouteDirection::ToDevice),
+                ProcessName::Kmip => Some(why.clone()),
                 ProcessName::Node(_) | ProcessName::Collector => None,
             };
         }

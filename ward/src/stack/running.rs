@@ -18,6 +18,7 @@ pub(crate) struct Stack {
     core: Option<Supervisor>,
     edge: Option<Supervisor>,
     collector: Option<Supervisor>,
+    kmip: Option<Supervisor>,
     /// Of the collector, until the cluster has accepted it.
     registration: Option<AbortOnDrop<()>>,
 }
@@ -31,6 +32,7 @@ impl Stack {
             core: None,
             edge: None,
             collector: None,
+            kmip: None,
             registration: None,
         }
     }
@@ -49,7 +51,7 @@ impl Stack {
         let is_running = match name {
             ProcessName::Core => self.core.is_some(),
             ProcessName::Edge => self.edge.is_some(),
-            ProcessName::Node(_) | ProcessName::Collector => false,
+            ProcessName::Node(_) | ProcessName::Collector | ProcessName::Kmip => false,
         };
         if is_running {
             return;
@@ -61,6 +63,7 @@ impl Stack {
             ProcessName::Core => self.core = Some(supervisor),
             ProcessName::Edge => self.edge = Some(supervisor),
             ProcessName::Collector => self.collector = Some(supervisor),
+            ProcessName::Kmip => self.kmip = Some(supervisor),
         }
     }
 
@@ -88,6 +91,10 @@ impl Stack {
         if let Some(collector) = self.collector {
             print_note("Stopping the collector …");
             collector.stop().await;
+        }
+        if let Some(kmip) = self.kmip {
+            print_note("Stopping the KMIP listener …");
+            kmip.stop().await;
         }
         if !self.nodes.is_empty() {
             print_note("Stopping the nodes …");

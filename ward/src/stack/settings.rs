@@ -5,7 +5,9 @@ use std::io;
 use std::path::Path;
 
 use gateway_proxy::config::file as gateway;
-use kms_server::config::{ConfigFile, FileSealSection, ListenSection, PeerSection, SealSection};
+use kms_server::config::{
+    BackupSection, ConfigFile, FileSealSection, ListenSection, PeerSection, SealSection,
+};
 use net::identity::{Endpoint, IdentityDir, NodeId};
 use protocols::protocol::Protocol;
 use serde::Serialize;
@@ -35,6 +37,7 @@ impl Settings<'_> {
             ProcessName::Edge => to_toml(&self.edge())?,
             ProcessName::Core => format!("{RULES_STAY}{}", to_toml(&self.core()?)?),
             ProcessName::Collector => format!("{LIMITS_STAY}{}", to_toml(&self.collector()?)?),
+            ProcessName::Kmip => return Ok(()),
         };
         make_private(&self.layout.home(name))?;
         let text = format!("# Written by `ward up` at every start.\n{text}");
@@ -71,12 +74,26 @@ impl Settings<'_> {
                 }),
                 pkcs11: written_section(&path, "seal.pkcs11")?,
             },
-            backup: written_section(&path, "backup")?,
+            backup: self.backup(written_section(&path, "backup")?)?,
             membership: None,
             log: None,
             peers: others.map(peer).collect(),
         };
         file.to_toml().map_err(|error| not_written(&error))
+    }
+
+    /// No KMIP object is stored without a backup. A written section stays, and so does this one.
+    fn backup(&self, written: Option<BackupSection>) -> Result<Option<BackupSection>, Failure> {
+        if written.is_some() || self.options.kmip.is_none() {
+            return Ok(written);
+        }
+
+        let folder = self.layout.backups();
+        make_private(&folder)?;
+        Ok(Some(BackupSection {
+            folder: Some(folder),
+            ..BackupSection::default()
+        }))
     }
 
     fn edge(&self) -> gateway::ConfigFile {
@@ -275,6 +292,7 @@ pub(crate) fn write_endpoints(layout: &Layout, cluster: &ClusterFile) -> Result<
         layout.identity(ProcessName::Edge),
         layout.identity(ProcessName::Core),
         layout.identity(ProcessName::Collector),
+        layout.identity(ProcessName::Kmip),
     ] {
         // A process can start from a read-only folder that has the addresses already.
         let identity = IdentityDir::new(folder);
@@ -421,6 +439,7 @@ mod tests {
             tls: Default::default(),
             archive: ArchiveMode::On,
             collector: CollectorMode::On,
+            kmip: None,
             core_address: None,
             operator: None,
         };

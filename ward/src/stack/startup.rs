@@ -115,7 +115,7 @@ fn fatal_failure(phases: &Phases, needed_nodes: Option<usize>) -> Option<Failure
     let ends_start = |(name, why): &(ProcessName, Failure)| match name {
         ProcessName::Edge | ProcessName::Core => true,
         ProcessName::Node(_) => *why.reason() == Reason::VERSION_NEWER,
-        ProcessName::Collector => false,
+        ProcessName::Collector | ProcessName::Kmip => false,
     };
 
     let first = failures(phases).find(ends_start).map(|(_, why)| why);

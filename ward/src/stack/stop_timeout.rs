@@ -12,6 +12,7 @@ pub(crate) fn of(name: ProcessName) -> Duration {
         ProcessName::Node(_) => NODE,
         ProcessName::Edge | ProcessName::Core => GATEWAY,
         ProcessName::Collector => collector::STOP_MAX,
+        ProcessName::Kmip => kmip::STOP_MAX,
     }
 }
 
@@ -29,3 +30,4 @@ const _: () = assert!(GATEWAY.as_millis() > DRAIN_TIMEOUT.as_millis());
 const _: () = assert!(LONGEST.as_millis() > NODE.as_millis());
 const _: () = assert!(LONGEST.as_millis() > GATEWAY.as_millis());
 const _: () = assert!(LONGEST.as_millis() > collector::STOP_MAX.as_millis());
+const _: () = assert!(LONGEST.as_millis() > kmip::STOP_MAX.as_millis());

@@ -12,6 +12,7 @@ import { feedsPage } from "./feeds.js";
 import { findingPage } from "./finding.js";
 import { findingsPage } from "./findings.js";
 import { historyPage } from "./history.js";
+import { kmipPage } from "./kmip.js";
 import { Live } from "./live.js";
 import { modelsPage } from "./models.js";
 import { overviewPage } from "./overview.js";
@@ -52,6 +53,7 @@ async function route() {
   const list = path
     ?.replace("history", "device")
     .replace("standing", "finding")
+    .replace("kmip", "system")
     .replace(/(case|device|finding|segment)$/, "$&s");
   for (const link of byId("pages").querySelectorAll("a")) {
     link.setAttribute("aria-current", link.hash === `#${list || "/"}` ? "page" : "false");
@@ -72,6 +74,7 @@ async function route() {
   else if (path === "/report") await live.open(reportPage(parameters, refresh));
   else if (path === "/history") await live.open(historyPage(parameters, refresh));
   else if (path === "/search") await live.open(searchPage(parameters, refresh));
+  else if (path === "/kmip") await live.open(kmipPage(parameters, refresh));
   else if (path === "/system") await live.open(systemPage(parameters, refresh));
   else await live.open(overviewPage(refresh));
 }

@@ -8,7 +8,7 @@ interface SystemItem {
 }
 
 type SystemSection =
-  "nodes" | "gateways" | "routes" | "network" | "disks" | "backups" | "seals" | "siem" | "versions";
+  "nodes" | "gateways" | "routes" | "network" | "disks" | "backups" | "seals" | "kmip" | "siem" | "versions";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;
@@ -34,6 +34,23 @@ interface ListedSeal {
   kind: string;
   proved_ms: number;
   is_pending: boolean;
+}
+
+interface KmipObject {
+  id: string;
+  kind: string;
+  state: string;
+  names: string[];
+  created_ms: number;
+  created_by: string;
+  last_use_ms: number | null;
+  destruction: { by: string; destroyed_ms: number; erasable_ms: number } | null;
+}
+
+interface KmipData {
+  scopes: { name: string; live: number; destroyed: number; quota: number }[];
+  scope: string | null;
+  objects: Rows<KmipObject>;
 }
 
 interface SearchData {

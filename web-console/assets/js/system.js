@@ -46,6 +46,7 @@ const SECTIONS = {
   disks: "Disks",
   backups: "Backups",
   seals: "Seals",
+  kmip: "KMIP",
   siem: "SIEM",
   versions: "Versions",
 };
@@ -152,8 +153,12 @@ function health(data, isCurrent) {
     });
     return h("ul", {}, lines);
   };
+  const kmipLink = (/** @type {SystemSection} */ key) =>
+    key === "kmip" &&
+    data.kmip.some((it) => it.state !== "unused") &&
+    h("p", { class: "foot" }, h("a", { href: "#/kmip" }, "Scopes and objects"));
   return entries(SECTIONS).map(([key, title]) =>
-    card(title, "events", list(data[key]), key === "seals" && sealTable(data)),
+    card(title, "events", list(data[key]), key === "seals" && sealTable(data), kmipLink(key)),
   );
 }
 

@@ -13,6 +13,7 @@ mod finding_list;
 mod history;
 mod import;
 mod keys;
+mod kmip;
 mod login;
 mod models;
 mod page;
@@ -86,6 +87,7 @@ async fn read(state: &State, session: &Session, request: &Request) -> Result<Res
         "/api/history" => Box::pin(history::respond(state, session, request)).await,
         "/api/system" => Box::pin(system::respond(state, session)).await,
         "/api/keys" => Box::pin(keys::list(state, session, request)).await,
+        "/api/kmip" => Box::pin(kmip::list(state, session, request)).await,
         "/api/seals" => Box::pin(keys::seals(state, session)).await,
         "/api/segments" => Box::pin(segments::respond(state, session, request)).await,
         "/api/cases" => Box::pin(case::list(state, session)).await,

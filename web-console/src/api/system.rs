@@ -32,6 +32,7 @@ struct System {
     disks: Vec<Item>,
     backups: Vec<Item>,
     seals: Vec<Item>,
+    kmip: Vec<Item>,
     siem: Vec<Item>,
     versions: Vec<Item>,
     /// `None` if the cluster did not answer.
@@ -121,10 +122,15 @@ impl System {
                 Subject::ManualSeal => (&mut system.seals, String::new()),
                 Subject::NodeSeal(id) => (&mut system.seals, format!("node-{id}")),
                 Subject::AutomaticSeals => (&mut system.seals, "After a restart".to_owned()),
+                Subject::Kmip => (&mut system.kmip, String::new()),
             };
             section.push(Item::new(name, verdict.into(), text(subject, verdict)));
         }
 
+        if system.kmip.is_empty() {
+            let fact = "no storage array, hypervisor or database is a client";
+            system.kmip.push(Item::new("", Label::Unused, fact));
+        }
         system.shorten_gateways(health);
         system
     }
@@ -155,6 +161,7 @@ impl System {
             disks: section(),
             backups: section(),
             seals: section(),
+            kmip: section(),
             versions: section(),
             ..Self::default()
         }
@@ -164,7 +171,9 @@ impl System {
 fn text(subject: &Subject, verdict: &Verdict) -> String {
     match (subject, verdict) {
         // With the age of the report, each of these lines would change at every poll.
-        (Subject::Gateway(_), Verdict::Good(evidence)) => evidence.seen().to_owned(),
+        (Subject::Gateway(_) | Subject::Kmip, Verdict::Good(evidence)) => {
+            evidence.seen().to_owned()
+        }
         (_, Verdict::Problem(problem @ Problem::SealedByHand { sealed_ms, .. })) => {
             let since = clock(*sealed_ms, sys::clock::wall_ms());
             format!("{problem} at {since}; {}", problem.remedy())

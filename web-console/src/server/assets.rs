@@ -79,6 +79,7 @@ const FILES: &[(&str, &str)] = &[
     ("/js/graph.js", include_str!("../../assets/js/graph.js")),
     ("/js/history.js", include_str!("../../assets/js/history.js")),
     ("/js/import.js", include_str!("../../assets/js/import.js")),
+    ("/js/kmip.js", include_str!("../../assets/js/kmip.js")),
     ("/js/labels.js", include_str!("../../assets/js/labels.js")),
     ("/js/layout.js", include_str!("../../assets/js/layout.js")),
     ("/js/lists.js", include_str!("../../assets/js/lists.js")),

@@ -6,6 +6,7 @@ pub mod dicom;
 pub mod dicom_echo;
 pub mod echo;
 pub mod hl7;
+pub mod kmip;
 pub(crate) mod provider;
 pub mod radius;
 pub mod raw_http;

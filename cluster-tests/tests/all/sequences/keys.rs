@@ -50,6 +50,22 @@ fn an_export_says_that_it_lacks_the_messages_of_another_core() {
 
 #[test]
 #[ignore = "ci: needs root"]
+fn a_storage_array_gets_its_keys_and_only_a_confirmed_month_erases_one() {
+    let Some(report) = replay("kmip.txt") else {
+        return;
+    };
+
+    let records = report.records.iter();
+    let erasures = records.filter(|record| record.step.to_string() == "kmip erase");
+    assert_eq!(
+        Vec::from_iter(erasures.map(|record| record.is_done)),
+        [false, false, true]
+    );
+    assert!(report.opened.kmip_keys > 0, "{}", report.opened);
+}
+
+#[test]
+#[ignore = "ci: needs root"]
 fn a_fixed_seed_loses_no_key_and_no_record() {
     let Some(report) = check(Topic::Keys, "seed 1", |setup| {
         sequences::generate(setup, Topic::Keys, 1, 25, &|_| {})

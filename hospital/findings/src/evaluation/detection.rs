@@ -14,6 +14,7 @@ use segments::Plan;
 use segments::vlan::Sessions;
 
 use super::identities::Identities;
+use super::kmip::DestroyedObjects;
 use super::process_disks::ProcessDisks;
 use super::product;
 use super::refused::Refused;
@@ -48,6 +49,7 @@ pub struct Controls {
     pub firmware: Option<firmware::Approved>,
     /// The secrets of devices, without their values.
     pub secrets: Option<Vec<Secret>>,
+    pub kmip: Option<DestroyedObjects>,
     /// Whether the rows have the fields that devices' documents store.
     pub has_device_documents: bool,
     /// The name and the upstream of each service, also of those without a route.

@@ -324,6 +324,10 @@ impl Evaluation<'_> {
             return Status::observed_now("No node has reported a call for a week.");
         }
 
+        if rule == Some(Rule::DestroyedKey) {
+            return rules::destroyed_key::has_ended(self.input);
+        }
+
         let case = resolution::Case {
             input: self.input,
             rows: &self.rows,

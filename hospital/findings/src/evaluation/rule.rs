@@ -39,6 +39,9 @@ pub enum Rule {
     CutOff,
     /// Low. The device uses a name such as `STORESCU`. Resolved when it states another.
     DefaultName,
+    /// High. A KMIP client or an operator has destroyed objects; one finding for each hour.
+    /// Resolved when they are brought back with `ward kmip undelete`, or erased.
+    DestroyedKey,
     /// Medium or high. A disk of Ward has little space, or less than 14 days left. Resolved a
     /// quarter above the threshold.
     DiskSpace,
@@ -136,7 +139,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    pub(super) const ALL: [Self; 39] = [
+    pub(super) const ALL: [Self; 40] = [
         Self::Advisory,
         Self::Question,
         Self::ArchiveGap,
@@ -146,6 +149,7 @@ impl Rule {
         Self::ClearTextService,
         Self::CutOff,
         Self::DefaultName,
+        Self::DestroyedKey,
         Self::DiskSpace,
         Self::DuplicateName,
         Self::EndOfSupport,
@@ -215,6 +219,7 @@ impl Rule {
             Self::ClearTextService => "clear-text-service",
             Self::CutOff => "cut-off",
             Self::DefaultName => "default-name",
+            Self::DestroyedKey => "destroyed-key",
             Self::DiskSpace => "disk-space",
             Self::DuplicateName => "duplicate-name",
             Self::EndOfSupport => "end-of-support",

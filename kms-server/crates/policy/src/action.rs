@@ -231,7 +231,7 @@ actions! {
     ReadObservations, Other;
     /// Sends the collector what another tool has seen.
     ImportObservations, Other;
-    /// Lists secrets, without their values.
+    /// Lists secrets and KMIP objects, without their values.
     ListSecrets, Other;
     /// Returns the value of a secret.
     ReadSecret, Other;
@@ -245,6 +245,15 @@ actions! {
     DeleteLoginProvider, Other;
     /// Takes a step of the rotation of the certificate authority, or imports a chain for it.
     ChangeAuthority, Change;
+    /// Reads and changes the KMIP objects of a scope for its clients.
+    ServeKmip, Other;
+    /// Adds a KMIP client, or sets a scope's quota or the listeners' certificate.
+    ConfigureKmip, Change;
+    RevokeKmipClient, Other;
+    /// Destroys or erases KMIP objects.
+    DeleteKmipObjects, Change;
+    /// Brings destroyed KMIP objects back.
+    UndeleteKmipObjects, Change;
 }
 
 impl Action {

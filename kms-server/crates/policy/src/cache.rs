@@ -135,6 +135,10 @@ fn attribute_parts(
             part(name.as_bytes());
             optional(reason, part);
         }
+        RequestAttributes::Kmip { scope } => {
+            part(b"kmip");
+            part(scope.as_bytes());
+        }
         RequestAttributes::Read {
             purpose,
             reason,

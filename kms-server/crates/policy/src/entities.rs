@@ -164,6 +164,7 @@ fn context(
             pairs.extend(reason.map(|reason| text("reason", reason)));
             pairs
         }
+        RequestAttributes::Kmip { scope } => vec![text("scope", scope)],
         RequestAttributes::Read {
             purpose,
             reason,

@@ -1,5 +1,5 @@
 //! The rules that no policy can change, for what only an explicit grant permits: reading a secret,
-//! and an application's changes of keys and secrets (ADR 0059).
+//! serving KMIP, and an application's changes of keys and secrets (ADR 0059).
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::{Action, DenialReason, Principal, PrincipalKind, Request, RequestAttr
 /// Whether only an explicit grant permits this. No collector can have such a grant.
 #[must_use]
 pub fn needs_explicit_grant(principal: &Principal, action: Action) -> bool {
-    action == Action::ReadSecret
+    READS_OF_VALUES.contains(&action)
         || (principal.kind == PrincipalKind::App && APPLICATION_CHANGES.contains(&action))
 }
 
@@ -77,7 +77,7 @@ pub(super) fn decide(
 
 /// Whether the head of a permit that applies to a request is explicit enough for its action.
 fn grants(policy: &Policy, action: Action) -> bool {
-    if action == Action::ReadSecret {
+    if READS_OF_VALUES.contains(&action) {
         named_actions(policy).contains(&Some(action))
     } else {
         is_about_application_changes(policy)
@@ -113,6 +113,8 @@ fn named_actions(policy: &Policy) -> Vec<Option<Action>> {
 
 /// The format of the state from which applications can have [`APPLICATION_CHANGES`].
 pub(super) const FORMAT_APPLICATION_CHANGES: u32 = 12;
+
+const READS_OF_VALUES: [Action; 2] = [Action::ReadSecret, Action::ServeKmip];
 
 const APPLICATION_CHANGES: [Action; 6] = [
     Action::CreateKey,

@@ -166,6 +166,11 @@ pub enum RequestAttributes<'a> {
         /// Why it is read; none for a change.
         reason: Option<&'a str>,
     },
+    /// What a KMIP listener does for a client.
+    Kmip {
+        /// The client's scope; empty for what concerns no client.
+        scope: &'a str,
+    },
     /// A reading of an archive.
     Read {
         /// What for, or empty.
@@ -279,6 +284,7 @@ impl RequestAttributes<'_> {
             | Self::Document { .. }
             | Self::DocumentChange { .. }
             | Self::Secret { .. }
+            | Self::Kmip { .. }
             | Self::Read { .. }
             | Self::Special(_) => 1,
         }

@@ -16,6 +16,7 @@ mod groups;
 pub(crate) mod incarnations;
 mod key_ring;
 pub(crate) mod keys;
+mod kmip;
 mod links;
 mod local_orders;
 mod logins;

@@ -85,6 +85,9 @@ pub use records::keys::{
     AliasRecord, EARLY_DIVISOR, KeyRecord, KeyRotation, KeyState, KeyTraits, KeyType, KeyUsage,
     Labels, PERIOD_MAX_S, PERIOD_MIN_S, VersionRecord,
 };
+pub use records::kmip::{
+    KmipCertificate, KmipClient, KmipDestruction, KmipKeyOwner, KmipObject, KmipScope, PinnedKey,
+};
 pub use records::logins::{
     ConsoleLink, LoginProvider, PersonLink, PersonRecord, ProviderRecord, Session, SessionState,
 };
@@ -161,6 +164,9 @@ pub const FORMAT_REGISTER: u32 = 14;
 
 /// The version from which every node lists the documents of VLANs.
 pub const FORMAT_VLANS: u32 = 14;
+
+/// The version that brought KMIP.
+pub const FORMAT_KMIP: u32 = 14;
 
 /// The version that every program knows: that of the first release.
 pub const FORMAT_FIRST: u32 = 5;

@@ -2,10 +2,11 @@
 //! for the place that it was sealed for, so records cannot be swapped. Apply stores it only there,
 //! which it can check without any key.
 
+use common::kmip::ObjectId;
 use envelope::id::{ClusterId, KeyId, KeyVersion};
 use envelope::record::{self, RecordHeader, RecordPurpose};
 
-use crate::{ApprovalId, DocumentKey, ImportId, KeyType, KeyUsage};
+use crate::{ApprovalId, DocumentKey, ImportId, KeyType, KeyUsage, KmipKeyOwner};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordPath {
@@ -82,6 +83,21 @@ impl RecordPath {
     pub fn secret(name: &str, version: u32) -> Self {
         let id = format!("{name}#{version}");
         Self::named(RecordPurpose::Secret, "secrets", &id)
+    }
+
+    /// The value of a KMIP object. It opens in no other scope.
+    #[must_use]
+    pub fn kmip_value(scope: &str, id: ObjectId) -> Self {
+        Self::named(RecordPurpose::Secret, "kmip", &format!("{scope}/{id}"))
+    }
+
+    #[must_use]
+    pub fn kmip_private_key(owner: KmipKeyOwner) -> Self {
+        let id = match owner {
+            KmipKeyOwner::Listeners => "listeners",
+            KmipKeyOwner::Authority => "authority",
+        };
+        Self::named(RecordPurpose::Secret, "kmip-tls", id)
     }
 
     /// The private half of the key pair of one import.

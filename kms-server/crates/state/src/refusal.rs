@@ -250,4 +250,44 @@ pub enum Refusal {
          with the other of `ward login` and the console, or let an administrator list your subject"
     )]
     LoginUnlinked,
+    #[error(
+        "this public key is revoked, or belongs to no KMIP client; see `ward kmip client list`"
+    )]
+    KmipClientRefused,
+    #[error("no such KMIP client or key of it; `ward kmip client list` shows them")]
+    KmipClientNotFound,
+    #[error("another KMIP client has this key; give each client a certificate of its own")]
+    KmipKeyTaken,
+    #[error(
+        "this client belongs to another scope, whose keys it would lose; correct --scope, or \
+         revoke the client first"
+    )]
+    KmipScopeFixed,
+    #[error("a cluster has at most 4 096 KMIP clients, and each 8 keys; revoke a key first")]
+    KmipClientsFull,
+    #[error("no such scope; `ward kmip status` shows them")]
+    KmipScopeNotFound,
+    #[error(
+        "a scope's quota is 1 to 200 000 objects, a new scope gets 10 000, and all together may \
+         have 500 000; lower one with `ward kmip quota`"
+    )]
+    KmipQuotaInvalid,
+    #[error(
+        "the scope's quota is used up, also by destroyed objects; nothing was stored. An operator \
+         raises it with `ward kmip quota`"
+    )]
+    KmipScopeFull,
+    #[error("the scope has no such object")]
+    KmipObjectNotFound,
+    #[error(
+        "an object has a value of at most 32 KiB, 128 attributes of 16 KiB together, and 16 \
+         different names of 1 to 512 bytes"
+    )]
+    KmipObjectInvalid,
+    #[error("another object of the scope has this name")]
+    KmipNameTaken,
+    #[error("an active object cannot be destroyed; revoke it first")]
+    KmipObjectActive,
+    #[error("the object is not destroyed; `ward kmip list --destroyed` shows those that are")]
+    KmipObjectNotDestroyed,
 }

@@ -4,7 +4,7 @@ use common::offline_allowance::NO_LIMIT_S;
 use common::time::{is_future, is_set};
 
 use crate::commands::console_links;
-use crate::commands::{Command, FirstIdentity, SetTimeBack, secret_expiry};
+use crate::commands::{Command, FirstIdentity, SetTimeBack, kmip_deletion, secret_expiry};
 use crate::{
     BackupRecord, DESTRUCTION_WAIT_MIN_S, DepartedNode, FORMAT_VERSION, IdentityRecord,
     IdentityState, Index, KeyRingRecord, NodeRecord, Proposal, Record, RecordId, Renewal, Role,
@@ -39,6 +39,7 @@ impl NewGeneration {
         remove_nodes(index, &self.key_ring);
         postpone_destructions(index, counters.time_ms);
         postpone_erasures(index, counters.time_ms);
+        mark_as_saved(index);
         await_orders(index);
         assume_no_limit(index);
         withdraw_sessions(index);
@@ -241,10 +242,21 @@ fn postpone_destructions(index: &mut Index, now_ms: u64) {
     }
 }
 
-/// The same for hidden versions of secrets, which may have been brought back.
+/// The same for hidden versions of secrets and KMIP objects, which may have been brought back.
 fn postpone_erasures(index: &mut Index, now_ms: u64) {
     let writes = secret_expiry::restart_periods(index, now_ms, |_| true);
     index.put_all(writes.into_vec());
+
+    let writes = kmip_deletion::restart_waits(index, now_ms, |_| true);
+    index.put_all(writes.into_vec());
+}
+
+/// The backup has all its KMIP objects, although its state was saved before that was recorded.
+fn mark_as_saved(index: &mut Index) {
+    if index.kmip_scopes().next().is_some() {
+        let changes = Record::Changes(index.changes());
+        index.put(RecordId::EverSavedChanges, Some(changes));
+    }
 }
 
 /// Members, too, may know revisions that the backup lacks.

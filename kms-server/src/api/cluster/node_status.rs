@@ -5,7 +5,7 @@ use ward_proto::v1::{Ailment, NodeRole, NodeStatus};
 
 use crate::api::backup_schedule;
 use crate::api::context::NodeContext;
-use crate::api::unseal;
+use crate::api::{kmip_status, unseal};
 use crate::raft::ReplicaRole;
 
 /// This node's status, without what only the membership and the leader know.
@@ -26,6 +26,7 @@ pub(crate) fn own(node: &NodeContext) -> NodeStatus {
         backup_failure: backup_schedule::failure(node),
         backups_on_schedule: node.leads() && node.backups.is_on_schedule(),
         backup_status: backup_schedule::status(node).map(Into::into),
+        kmip_status: kmip_status::status(node).map(Into::into),
         disks: node.disks.reports().iter().map(Into::into).collect(),
         postponed: node.retention.postponed(),
         pending_deletions: node.retention.pending_deletions(),

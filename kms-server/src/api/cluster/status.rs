@@ -123,6 +123,7 @@ fn redact(status: &mut GetClusterStatusResponse) {
             *fault = Status::bad("its audit log has a fault", remedy).into();
         }
         node.backup_status = None;
+        node.kmip_status = None;
     }
 
     for gateway in &mut status.gateways {

@@ -9,6 +9,7 @@ mod archive_read;
 pub(crate) mod batch;
 pub(crate) mod data_keys;
 mod early_record;
+pub(crate) mod read_kmip;
 pub(crate) mod read_secret;
 pub(crate) mod signatures;
 

@@ -177,6 +177,9 @@ impl ExplainedRequest {
                 reason: (self.action == Action::ReadSecret)
                     .then(|| self.context.get("reason").unwrap_or_default()),
             },
+            None if self.action == Action::ServeKmip => RequestAttributes::Kmip {
+                scope: self.context.get("scope").unwrap_or_default(),
+            },
             None => RequestAttributes::None,
         };
         Request {

@@ -181,6 +181,7 @@ fn backups(status: &GetClusterStatusResponse, health: &Health) {
     let subjects = [Subject::Deletions, Subject::Retention];
     let is_postponed = subjects.iter().any(|it| health.problem(it).is_some());
     gauge!("ward_deletions_postponed").set(flag(is_postponed));
+    gauge!("ward_kmip_failing").set(flag(health.problem(&Subject::Kmip).is_some()));
 }
 
 fn flag(holds: bool) -> f64 {

@@ -7,6 +7,7 @@
 mod callers;
 mod documents;
 mod keys;
+mod kmip;
 mod logins;
 mod recovery;
 mod requests;

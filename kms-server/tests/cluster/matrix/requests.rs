@@ -40,6 +40,7 @@ pub(super) fn request(row: &Row, holder: &Holder, key: Option<&Made>) -> Bytes {
     let name = method(row.path);
     let known = routes::request(name, row.variant).or_else(|| documents::request(name));
     let known = known.or_else(|| super::logins::request(name));
+    let known = known.or_else(|| super::kmip::request(name));
     if let Some(bytes) = known.or_else(|| super::secrets::request(name)) {
         return bytes.into();
     }

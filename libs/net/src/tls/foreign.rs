@@ -1,13 +1,15 @@
 //! Certificates that Ward has not issued. Appliances and `openssl x509 -req` make some of X.509
 //! version 1, which the TLS library does not read.
 
+use std::net::IpAddr;
+
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, DigitallySignedStruct, Error, InconsistentKeys, PeerMisbehaved};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, SubjectPublicKeyInfoDer, UnixTime};
 use x509_parser::der_parser::asn1_rs::{FromDer as _, Sequence};
-use x509_parser::prelude::X509Certificate;
+use x509_parser::prelude::{GeneralName, X509Certificate};
 use x509_parser::public_key::PublicKey;
 
 use crate::crypto_provider::provider;
@@ -21,6 +23,12 @@ pub struct PinnedCertificate {
     pub rsa_bits: Option<usize>,
     /// Whether it has subject alternative names.
     pub has_names: bool,
+    /// The DNS names and IP addresses among those.
+    pub host_names: Vec<String>,
+    /// Its subject as text, which may have any character.
+    pub subject: String,
+    /// Whether it is that of an authority.
+    pub is_authority: bool,
     /// Its first and last second since 1970.
     validity_s: (i64, i64),
     key_info: SubjectPublicKeyInfoDer<'static>,
@@ -47,6 +55,9 @@ impl PinnedCertificate {
                 Ok(_) | Err(_) => None,
             },
             has_names: !matches!(parsed.subject_alternative_name(), Ok(None)),
+            host_names: host_names(&parsed),
+            subject: parsed.subject().to_string(),
+            is_authority: parsed.is_ca(),
             validity_s: (
                 validity.not_before.timestamp(),
                 validity.not_after.timestamp(),
@@ -63,6 +74,13 @@ impl PinnedCertificate {
     pub fn is_supported(&self) -> bool {
         let mut known = self.algorithms.all.iter();
         known.any(|it| *it.public_key_alg_id() == *self.algorithm)
+    }
+
+    /// SHA-256 of its SubjectPublicKeyInfo, which stays the same in a renewal with the same key.
+    #[must_use]
+    pub fn key_sha256(&self) -> [u8; 32] {
+        let hash = ring::digest::digest(&ring::digest::SHA256, &self.key_info);
+        hash.as_ref().try_into().expect("SHA-256 has 32 bytes")
     }
 
     /// Checks its dates.
@@ -117,6 +135,25 @@ impl PinnedCertificate {
     ) -> Result<HandshakeSignatureValid, Error> {
         verify_tls13_signature_with_raw_key(message, &self.key_info, signed, &self.algorithms)
     }
+}
+
+fn host_names(certificate: &X509Certificate<'_>) -> Vec<String> {
+    let Ok(Some(names)) = certificate.subject_alternative_name() else {
+        return Vec::new();
+    };
+
+    let host_name = |name: &GeneralName<'_>| {
+        if let GeneralName::DNSName(name) = name {
+            return Some((*name).to_owned());
+        }
+        let GeneralName::IPAddress(bytes) = name else {
+            return None;
+        };
+        let ipv4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
+        let address = ipv4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
+        Some(address.ok()?.to_string())
+    };
+    Vec::from_iter(names.value.general_names.iter().filter_map(host_name))
 }
 
 /// Joins a chain, whose first certificate may have any version, with its private key.

@@ -154,14 +154,24 @@ mod tests {
         }
     }
 
+    const WITHOUT_KEYS: &str = "gateway collector console agent@ discovery discovery-follow@ \
+                                segments gateway-rules-follow";
+
+    #[test]
+    fn no_parser_of_foreign_data_sees_the_identity_of_a_kmip_listener() {
+        let secret = "/var/lib/ward/kmip/key.pem";
+
+        assert!(mode("kmip", "", secret) < Mode::ReadOnly);
+        for unit in WITHOUT_KEYS.split(' ') {
+            assert_eq!(mode(unit, "", secret), Mode::Inaccessible, "{unit}");
+        }
+    }
+
     #[test]
     fn only_the_unit_of_the_node_sees_its_seal_and_the_first_operator() {
-        let others = "gateway collector console agent@ discovery discovery-follow@ segments \
-                      gateway-rules-follow";
-
         for secret in ["/etc/ward/seal/root", "/var/lib/ward/node/operator/key.pem"] {
             assert!(mode("node", "", secret) <= Mode::ReadOnly);
-            for unit in others.split(' ') {
+            for unit in WITHOUT_KEYS.split(' ').chain(["kmip"]) {
                 assert_eq!(mode(unit, "", secret), Mode::Inaccessible, "{unit}");
             }
         }

@@ -21,7 +21,7 @@ pub(crate) struct CheckArguments {
     #[arg(long)]
     check: bool,
     /// Check only these areas: quorum, seals, gateways, routes, delivery, firewalls, backups,
-    /// disks, ledgers, versions, collector.
+    /// disks, ledgers, versions, kmip, collector.
     #[arg(long, value_name = "AREA", requires = "check")]
     #[arg(value_delimiter = ',', value_parser = parse_area)]
     only: Vec<Area>,

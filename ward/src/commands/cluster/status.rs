@@ -108,6 +108,9 @@ struct StatusView {
     /// Present while there are archives that no core gateway maintains.
     #[serde(skip_serializing_if = "Option::is_none")]
     former_archives: Option<Status>,
+    /// Present if there is a KMIP client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kmip_status: Option<Status>,
     /// Present while a retention period puts records at risk.
     #[serde(skip_serializing_if = "Option::is_none")]
     retention_risk: Option<String>,
@@ -265,6 +268,7 @@ impl StatusView {
             disk_status: disks::status(health, name_of),
             disk_text: disks::text(health, name_of),
             route_status: status_of(Subject::Paths),
+            kmip_status: status_of(Subject::Kmip),
             former_archives: status_of(Subject::FormerArchives),
             delivery: DeliverySummary::of(health),
             check: None,
@@ -494,6 +498,7 @@ impl Output for StatusView {
         summary += &self.local_orders();
         summary += &self.routes();
         summary += &self.archives();
+        summary.extend(self.kmip_status.iter().map(|it| line("kmip", it)));
         let format = self.upgrade();
         let generation = match self.generation {
             1 => String::new(),

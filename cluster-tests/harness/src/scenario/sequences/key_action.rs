@@ -10,6 +10,7 @@ pub enum KeyAction {
     Command(Command),
     Request(Request),
     Event(Event),
+    Kmip(Kmip),
 }
 
 impl KeyAction {
@@ -20,13 +21,15 @@ impl KeyAction {
         commands
             .chain(requests)
             .chain(Event::iter().map(Self::Event))
+            .chain(Kmip::iter().map(Self::Kmip))
     }
 
-    /// Whether it concerns only the application's keys and secrets.
+    /// Whether it concerns only the keys and secrets of applications and storage.
     pub(super) fn is_of_application(self) -> bool {
         matches!(
             self,
             Self::Request(_)
+                | Self::Kmip(_)
                 | Self::Command(
                     Command::KeyAdd
                         | Command::SecretAdd
@@ -47,6 +50,7 @@ impl fmt::Display for KeyAction {
             Self::Command(command) => command.fmt(out),
             Self::Request(request) => request.fmt(out),
             Self::Event(event) => event.fmt(out),
+            Self::Kmip(kmip) => kmip.fmt(out),
         }
     }
 }
@@ -140,6 +144,34 @@ pub enum Request {
     Configure,
     #[strum(serialize = "kv metadata delete")]
     Remove,
+}
+
+/// What a storage array does to the key with a `NAME`, and an operator to all keys of its scope.
+#[derive(Clone, Copy, Debug, Display, EnumIter, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kmip {
+    /// A listener starts, and the array becomes its client.
+    #[strum(serialize = "add-array")]
+    AddArray,
+    #[strum(serialize = "array create")]
+    Create,
+    #[strum(serialize = "array register")]
+    Register,
+    #[strum(serialize = "array rekey")]
+    Rekey,
+    #[strum(serialize = "array destroy")]
+    Destroy,
+    #[strum(serialize = "kmip destroy")]
+    DestroyAll,
+    #[strum(serialize = "kmip undelete")]
+    UndeleteAll,
+    #[strum(serialize = "kmip erase")]
+    EraseAll,
+}
+
+impl Kmip {
+    pub(super) fn is_command(self) -> bool {
+        matches!(self, Self::DestroyAll | Self::UndeleteAll | Self::EraseAll)
+    }
 }
 
 /// What devices, hosts and time do.

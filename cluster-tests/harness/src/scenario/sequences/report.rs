@@ -75,6 +75,7 @@ impl fmt::Display for Evidence {
 pub struct Opened {
     pub rows: usize,
     pub secret_versions: usize,
+    pub kmip_keys: usize,
     pub messages: usize,
     /// The exports that lacked a message.
     pub partial_exports: usize,
@@ -84,9 +85,9 @@ impl fmt::Display for Opened {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             out,
-            "{} ciphertexts, {} versions of secrets and {} archived messages had to open; \
-             {} exports had to say that they lack something",
-            self.rows, self.secret_versions, self.messages, self.partial_exports
+            "{} ciphertexts, {} versions of secrets, {} keys of KMIP and {} archived messages had \
+             to open; {} exports had to say that they lack something",
+            self.rows, self.secret_versions, self.kmip_keys, self.messages, self.partial_exports
         )
     }
 }
@@ -259,6 +260,12 @@ pub(super) enum Symptom {
     RowLost,
     #[strum(serialize = "a version of a secret cannot be read")]
     SecretLost,
+    #[strum(serialize = "a storage array does not get a key that it was promised")]
+    KmipKeyLost,
+    #[strum(serialize = "a destroyed key of KMIP is erased too early")]
+    KmipKeyErased,
+    #[strum(serialize = "KMIP answers during an outage")]
+    KmipAnswersOutage,
     #[strum(serialize = "the agent does not serve the version in use")]
     WrongSecret,
     #[strum(serialize = "an answered message is not in the archive")]

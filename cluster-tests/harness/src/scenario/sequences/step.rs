@@ -17,7 +17,7 @@ use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use super::access_action::AccessAction;
 use super::inline::{self, Action};
-use super::key_action::KeyAction;
+use super::key_action::{KeyAction, Kmip};
 use super::layout::DEVICES;
 
 /// One action of a person or of the surroundings.
@@ -192,7 +192,8 @@ impl Kind {
     /// Whether its line is a command of `ward`, as it stands.
     pub fn is_command(self) -> bool {
         if let Self::Keys(action) = self {
-            return matches!(action, KeyAction::Command(_));
+            return matches!(action, KeyAction::Command(_))
+                || matches!(action, KeyAction::Kmip(kmip) if kmip.is_command());
         }
         if let Self::Access(action) = self {
             return matches!(action, AccessAction::Command(_));
@@ -227,6 +228,8 @@ impl Kind {
             &["service check"]
         } else if self == Self::AddRadius {
             &["vlan setup", "vlan register", "vlan follow"]
+        } else if self == Self::Keys(KeyAction::Kmip(Kmip::AddArray)) {
+            &["kmip grant", "kmip certificate issue", "kmip client add"]
         } else {
             &[]
         }

@@ -20,6 +20,8 @@ ward_floating_mac: true
 ward_device_port:
 ward_console_options:
 ward_files: []
+ward_kmip: false
+ward_kmip_names: []
 
 ward_node_settings: {}
 ward_gateway_settings: {}

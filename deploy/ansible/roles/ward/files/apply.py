@@ -314,6 +314,18 @@ class Console(Service):
         pass
 
 
+class Kmip(Service):
+    """Has no settings. Is healthy while the cluster answers it, and it has the certificate."""
+
+    def check_settings(self, path: Path) -> None:
+        pass
+
+    def check_health(self) -> None:
+        state = self.unit_property("StatusText")
+        if not state.startswith("serving="):
+            raise Failure(state)
+
+
 class Keepalived(Service):
     """Is healthy once the gateway no longer reports NO_FAILOVER."""
 

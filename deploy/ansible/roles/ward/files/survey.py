@@ -26,6 +26,7 @@ IDENTITIES = {
     "gateway": "gateway/cert.pem",
     "collector": "collector/cert.pem",
     "console": "console/cert.pem",
+    "kmip": "kmip/cert.pem",
 }
 NODE_DATA = ["identity.toml", "log", "state", "snapshots"]
 # A package is copied to the first, and unpacked in the second.
@@ -67,6 +68,7 @@ def main(share: str, wanted_uid: str, node_apis: list[str]) -> None:
         },
         "copies": copies(),
         "console_options": console_options(),
+        "kmip_names": kmip_names(),
         "release_key": read(Path("/etc/ward-release.asc")),
         "marks": [name for name in ("restore", "removal") if (RECORDS / name).exists()],
         "has_node_data": any((STATE / "node" / name).exists() for name in NODE_DATA),
@@ -150,6 +152,13 @@ def answering_nodes(node_apis: list[str]) -> list[str]:
 def console_options() -> str:
     found = re.search(r"(?ms)^OPTIONS=(.*)", read(Path("/etc/ward/console.env")))
     return found[1].replace("\\\n", " ").strip().strip("\"'") if found else ""
+
+
+def kmip_names() -> list[str] | None:
+    """Those of the listener's certificate; `None` unless it serves."""
+    state = output("systemctl", "show", "--value", "--property=StatusText", "ward-kmip")
+    field, _, names = state.partition("=")
+    return names.split(",") if field == "serving" else None
 
 
 def share_state(name: str, point: str, folders: list[str]) -> dict[str, Any]:

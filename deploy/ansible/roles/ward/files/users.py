@@ -14,6 +14,7 @@ from typing import Any
 
 # Longer than a month, for an application that runs monthly.
 LATELY = timedelta(days=35)
+OWN_APPLICATIONS = ("app:collector", "app:kmip")
 
 
 class Unknown(Exception):
@@ -32,13 +33,21 @@ def applications() -> Iterator[tuple[str, str]]:
 
     for identity in json.loads(ward("identity", "list")):
         name = identity["identity"].partition("@")[0]
-        if identity["role"] != "app" or identity["state"] != "active" or name == "app:collector":
+        if identity["role"] != "app" or identity["state"] != "active" or name in OWN_APPLICATIONS:
             continue
 
         records = ward("audit", "tail", "--by", name, "--limit", "1").splitlines()
         last = max(map(time_of, map(json.loads, records)), default=None)
         if last and datetime.now(timezone.utc) - last < LATELY:
             yield name, f"it has called the cluster on {last:%Y-%m-%d}: move its data to other keys"
+
+
+def scopes() -> Iterator[tuple[str, str]]:
+    """An array may read its key only at a boot, so the last use proves nothing."""
+    for scope in json.loads(ward("kmip", "status"))["scopes"]:
+        if scope["live"]:
+            advice = "decrypt or move what they protect, then run `ward kmip destroy`"
+            yield f"kmip:{scope['name']}", f"it has live objects ({scope['live']}): {advice}"
 
 
 def time_of(record: dict[str, Any]) -> datetime:
@@ -57,7 +66,7 @@ def ward(*arguments: str) -> str:
 
 def main() -> None:
     users: dict[str, str] = {}
-    readers: list[Callable[[], Iterator[tuple[str, str]]]] = [routes, applications]
+    readers: list[Callable[[], Iterator[tuple[str, str]]]] = [routes, applications, scopes]
 
     for read in readers:
         try:

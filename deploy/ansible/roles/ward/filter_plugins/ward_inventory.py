@@ -98,6 +98,8 @@ def _host_problems(name: str, variables: Table, groups: set[str]) -> Iterator[st
         yield f"Rename the host, or set ward_id, to {ID.description}."
     elif "console" in groups and not ID.accepts(f"console-{identity}"):
         yield "Rename the host, or set ward_id, to at most 56 of a-z 0-9 - . _"
+    elif "nodes" in groups and variables.get("ward_kmip") and not ID.accepts(f"kmip-{identity}"):
+        yield "Rename the host, or set ward_id, to at most 59 of a-z 0-9 - . _"
 
     if groups & {"nodes", "collector"} and not variables.get("ward_backup_share"):
         yield f"Set ward_backup_share to {SHARE.description}."
@@ -307,6 +309,8 @@ FORMS = {
     "ward_gateway_settings": SETTINGS,
     "ward_group": ID.or_empty(),
     "ward_id": ID,
+    "ward_kmip": BOOLEAN,
+    "ward_kmip_names": _list("kms-1.hospital.example", _matching(r"[a-z0-9][a-z0-9.-]*")),
     "ward_mail": MAIL.or_empty(),
     PASSWORD: TEXT.or_empty(),
     "ward_mail_watcher": TEXT.or_empty(),

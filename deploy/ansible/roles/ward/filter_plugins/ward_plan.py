@@ -63,6 +63,9 @@ class Plan:
             self._add_edge()
         if "console" in self.groups:
             self._add_console()
+        # A listener that exists is upgraded too, since its clients may have no other.
+        if ("nodes" in self.groups and self.options["kmip"]) or not self._is_new("kmip"):
+            self._add_kmip()
 
         self.changes += [f"share: set up {share['point']}" for share in self.shares.values()]
         self.changes += [f"{name}: enrol" for name in self.services if self._is_new(name)]
@@ -190,6 +193,23 @@ class Plan:
             "url": value_of("--url"),
             "has_provider": "--oidc-issuer" in given,
             "is_self_signed": "--tls-cert" not in given,
+        }
+
+    def _add_kmip(self) -> None:
+        given = self.options["kmip_names"]
+        shown = self.found["kmip_names"]
+        missing = [name for name in given if shown is not None and name not in shown]
+        if missing:
+            self.changes.append(f"kmip: add {', '.join(missing)} to the certificate")
+
+        self.services["kmip"] = {
+            "text": "",
+            "folders": [],
+            "invite": [f"kmip@{self.host['id']}", "--role", "app"],
+            "enroll": ["--role", "app"],
+            "addresses": [host["address"] for host in self._hosts_in("nodes")],
+            # Otherwise a run needs no operator.
+            "needs_setup": self._is_new("kmip") or bool(missing),
         }
 
     def _add_core(self) -> None:

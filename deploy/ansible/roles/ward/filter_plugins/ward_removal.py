@@ -28,7 +28,8 @@ def removal_problems(hostvars: Table, site: Table, users: str, despite: str) -> 
         return []
 
     override = f"-e ward_remove_despite={','.join(obstacles)}"
-    if obstacles.keys() & {"unknown:cluster", "unknown:routes", "unknown:applications"}:
+    unread = {f"unknown:{name}" for name in ("cluster", "routes", "applications", "scopes")}
+    if obstacles.keys() & unread:
         left.append("If an identity was refused, name an administrator with ward_operator_options.")
     return [
         "Nothing was removed, since these may still need Ward:",

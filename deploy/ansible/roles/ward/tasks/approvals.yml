@@ -1,8 +1,9 @@
 ---
 # Asks for all invitations of this run at once, so that a colleague approves them in one round.
+# Only ward_further_requests can begin another.
 - name: Request what this run needs
   run_once: true # noqa: run-once[task]
-  when: hostvars.localhost.ward_requested is not defined
+  when: hostvars.localhost.ward_requested is not defined or ward_further_requests | default({}) | length > 0
   block:
     - name: Request invitations, or their approvals
       ansible.builtin.command:
@@ -12,7 +13,8 @@
           main({{ ward_commands | to_json | to_json }})
       vars:
         ward_commands: >-
-          {{ hostvars | ward_requests(ward_site) | combine(ward_further_requests | default({})) }}
+          {{ ({} if hostvars.localhost.ward_requested is defined else hostvars | ward_requests(ward_site))
+             | combine(ward_further_requests | default({})) }}
       delegate_to: "{{ ward_operator_host }}"
       become: true
       become_user: "{{ ward_operator_user }}"
@@ -52,7 +54,9 @@
 
     - name: Note the answers for all hosts
       ansible.builtin.set_fact:
-        ward_requested: "{{ ward_answers.stdout | default('{}', true) | from_json }}"
+        ward_requested: >-
+          {{ hostvars.localhost.ward_requested | default({})
+             | combine(ward_answers.stdout | default('{}', true) | from_json, recursive=true) }}
       delegate_to: localhost
       delegate_facts: true
       no_log: true

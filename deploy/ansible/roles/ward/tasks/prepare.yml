@@ -45,6 +45,12 @@
   changed_when: false
   when: "'cores' in group_names and 'gateway' not in ward_found.enrolled and ward_site.lacks_collector"
 
+- name: Note that the host has a KMIP listener
+  ansible.builtin.group_by:
+    key: ward_kmip_listeners
+  changed_when: false
+  when: "'kmip' in ward_plan.services"
+
 - name: Prepare the hosts
   when: not ansible_check_mode
   block:

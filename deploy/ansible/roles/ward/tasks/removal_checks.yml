@@ -11,7 +11,7 @@
 - name: Check and save, unless an interrupted run has done so
   when: not hostvars | ward_is_removal_decided(ward_site)
   block:
-    - name: Ask the cluster for its routes and applications
+    - name: Ask the cluster for its routes, applications and KMIP objects
       ansible.builtin.command:
         cmd: python3 - {{ ward_as_operator }}
         stdin: "{{ lookup('file', 'users.py') }}"

@@ -31,7 +31,7 @@
     - name: Point the services that have survived at the node
       ansible.builtin.command: >-
         {{ ward_as_service }} endpoints edit {{ ward_site.hosts[ward_operator_host].address }}:7100
-        {{ '--data-dir /var/lib/ward/console' if item == 'console'
+        {{ '--data-dir /var/lib/ward/' ~ item if item in ('console', 'kmip')
            else '--config /var/lib/ward/%s/%s.toml' % (item, item) }}
       loop: "{{ ward_found.enrolled | difference(['node']) }}"
       changed_when: true
@@ -51,19 +51,7 @@
         - ward_own_id in ward_gateways | map(attribute='id')
 
     # Whoever finds the lost seal file could open new backups too.
-    - name: Replace the lost seal
+    - name: Remove the lost seal, which also replaces the root key
+      ansible.builtin.include_tasks: further_requests.yml
       vars:
         ward_further_requests: "{{ ward_restored_state.results[1].stdout | ward_seal_requests }}"
-      block:
-        - name: Import approvals.yml
-          ansible.builtin.import_tasks: approvals.yml
-
-        - name: Remove it, which also replaces the root key
-          ansible.builtin.command: "{{ ward_as_operator }} {{ item.value | join(' ') }}"
-          loop: "{{ ward_further_requests | dict2items }}"
-          delegate_to: "{{ ward_operator_host }}"
-          become: true
-          become_user: "{{ ward_operator_user }}"
-          changed_when: true
-          run_once: true # noqa: run-once[task]
-          when: item.key not in ward_granted

@@ -28,6 +28,10 @@
         - ward_service == 'collector' and 'collector' not in ward_found.enrolled
         - ward_site.has_collector_backups
 
+    - name: Prepare the cluster for KMIP
+      ansible.builtin.include_tasks: kmip.yml
+      when: ward_service == 'kmip' and ward_plan.services.kmip.needs_setup
+
     - name: Give the service an identity
       ansible.builtin.include_tasks:
         file: "{{ 'node' if ward_service == 'node' else 'enroll' }}.yml"

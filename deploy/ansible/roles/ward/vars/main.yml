@@ -39,6 +39,8 @@ ward_options:
   floating: "{{ ward_floating }}"
   device_port: "{{ ward_device_port }}"
   console_options: "{{ ward_console_options }}"
+  kmip: "{{ ward_kmip | bool }}"
+  kmip_names: "{{ ward_kmip_names }}"
   node: "{{ ward_node_settings }}"
   gateway: "{{ ward_gateway_settings }}"
   collector: "{{ ward_collector_settings }}"

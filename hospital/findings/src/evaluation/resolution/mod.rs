@@ -83,6 +83,7 @@ pub(super) fn of_device(rule: Option<Rule>, case: &Case<'_>, row: &Row) -> Statu
         // The caller resolves these by their advisory, their host or the nodes' answer.
         Rule::Advisory
         | Rule::Question
+        | Rule::DestroyedKey
         | Rule::DiskSpace
         | Rule::NotEnrolled
         | Rule::RefusedIdentity => Status::unknown(UNKNOWN_RULE),

@@ -9,6 +9,7 @@ mod clear_text_service;
 pub(super) mod confirmations;
 mod cut_off;
 mod default_name;
+pub(super) mod destroyed_key;
 pub(super) mod disk_space;
 mod duplicate_name;
 pub(super) mod evidence;
@@ -60,6 +61,7 @@ pub(super) fn detect<'a>(rule: Rule, input: &Input<'a>) -> Vec<Detection<'a>> {
         Rule::ClearTextService => clear_text_service::detect(input),
         Rule::CutOff => cut_off::detect(input),
         Rule::DefaultName => default_name::detect(input),
+        Rule::DestroyedKey => destroyed_key::detect(input),
         Rule::DiskSpace => disk_space::detect(input),
         Rule::DuplicateName => duplicate_name::detect(input),
         Rule::EndOfSupport => support::detect(input, Phase::Ended),

@@ -418,3 +418,15 @@ forbid (
   action == Ward::Action::"ChangeAuthority",
   resource
 ) unless { context.approved };
+
+@id("ward:operator-manages-kmip")
+permit (
+  principal in Ward::Role::"administrator",
+  action in [
+    Ward::Action::"ConfigureKmip",
+    Ward::Action::"RevokeKmipClient",
+    Ward::Action::"DeleteKmipObjects",
+    Ward::Action::"UndeleteKmipObjects"
+  ],
+  resource
+);

@@ -105,6 +105,16 @@ permit (
   resource
 );
 
+@id("ward:security-responds-for-kmip")
+permit (
+  principal in Ward::Role::"security",
+  action in [
+    Ward::Action::"RevokeKmipClient",
+    Ward::Action::"UndeleteKmipObjects"
+  ],
+  resource
+);
+
 @id("ward:clinical-engineers-set-holds")
 permit (
   principal in Ward::Role::"clinical-engineer",

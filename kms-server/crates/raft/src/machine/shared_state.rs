@@ -228,7 +228,10 @@ fn event_of(id: &RecordId) -> Option<Event> {
         | RecordId::FormerRole(_) | RecordId::LocalOrders(_) | RecordId::UnarchivedSince(_)
         | RecordId::Hold(_) | RecordId::Archive(_) | RecordId::WrittenArchive(_)
         | RecordId::Schedule(_) | RecordId::AcceptedLoss(..) | RecordId::ArchiveEnd(_)
-        | RecordId::AnnouncedBackup | RecordId::ConsoleLinks(_)
+        | RecordId::AnnouncedBackup | RecordId::ConsoleLinks(_) | RecordId::KmipScope(_)
+        | RecordId::KmipClient(_) | RecordId::KmipObject(..) | RecordId::KmipValue(..)
+        | RecordId::KmipLastUse(..) | RecordId::KmipCertificate | RecordId::KmipPrivateKey(_)
+        | RecordId::EverSavedChanges
         | RecordId::Authorities | RecordId::NextAuthority | RecordId::Renewals(..)
         | RecordId::RouteReport(_) | RecordId::TokenRoles(_) | RecordId::ReverseRoute(_) => None,
     }

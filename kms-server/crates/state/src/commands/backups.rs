@@ -62,6 +62,14 @@ impl ChangeBackups {
                 return Ok(Outcome::Stored);
             }
         };
+
+        // Members of older releases apply this too, but never in a state that has a scope.
+        let is_further = backup.is_usable() && backup.through.changes > index.ever_saved_changes();
+        if is_further && index.kmip_scopes().next().is_some() {
+            let changes = Record::Changes(backup.through.changes);
+            context.writes.put(RecordId::EverSavedChanges, changes);
+        }
+
         let id = RecordId::Backup(backup.backup_id);
         context.writes.put(id, Record::Backup(Box::new(backup)));
         Ok(Outcome::Stored)

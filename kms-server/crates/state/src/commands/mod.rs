@@ -37,6 +37,10 @@ mod invitations;
 mod key_names;
 mod key_ring;
 mod keys;
+pub(crate) mod kmip_deletion;
+mod kmip_draft;
+mod kmip_objects;
+mod kmip_settings;
 mod linked_login;
 mod local_orders;
 mod login;
@@ -116,6 +120,11 @@ pub use keys::{
     CreateKey, CreateTypedKey, RotateKey, RotateSigningKey, SetKeyMinimum, SetKeyRotation,
     SetKeyState, SetVersionState,
 };
+pub use kmip_deletion::{ChangeKmipDeletion, DeletionStep, NameConflict};
+pub use kmip_objects::{
+    ChangeKmipObjects, ContentChange, CreateKmipObject, DestroyKmipObject, RecordKmipUse,
+};
+pub use kmip_settings::{PutKmipClient, RevokeKmipClient, SetKmipCertificate, SetKmipQuota};
 pub use linked_login::LinkedLogin;
 pub use local_orders::RecordLocalOrders;
 pub use login::Login;
@@ -399,9 +408,23 @@ commands! {
     106 use_console_link: UseConsoleLink(UseConsoleLink), 14, waits, none;
     /// Ends an operator's links and their sessions.
     107 revoke_console_links: RevokeConsoleLinks(RevokeConsoleLinks), 14, urgent, none;
+    108 create_kmip_object: CreateKmipObject(Box<CreateKmipObject>), 14, waits, none;
+    /// Replaces the states and attributes of KMIP objects.
+    109 change_kmip_objects: ChangeKmipObjects(ChangeKmipObjects), 14, waits, none;
+    /// Hides a KMIP object for its client.
+    110 destroy_kmip_object: DestroyKmipObject(DestroyKmipObject), 14, waits, none;
+    111 record_kmip_use: RecordKmipUse(RecordKmipUse), 14, waits, none;
+    /// Hides, brings back or erases KMIP objects for an operator.
+    112 change_kmip_deletion: ChangeKmipDeletion(ChangeKmipDeletion), 14, waits, none;
+    113 put_kmip_client: PutKmipClient(PutKmipClient), 14, waits,
+        |it, index| kmip_settings::client_revision(index, &it.name);
+    114 revoke_kmip_client: RevokeKmipClient(RevokeKmipClient), 14, urgent, none;
+    115 set_kmip_quota: SetKmipQuota(SetKmipQuota), 14, waits, none;
+    116 set_kmip_certificate: SetKmipCertificate(Box<SetKmipCertificate>), 14, waits,
+        |_, index| kmip_settings::certificate_revision(index);
     /// Changes nothing; no other build can read it.
     #[cfg(feature = "rehearse-upgrade")]
-    108 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
+    117 rehearsal: Rehearsal(Rehearsal), crate::FORMAT_VERSION, waits, none;
 }
 
 impl Command {
@@ -471,6 +494,7 @@ impl Command {
                 | Self::ChangeBackups(_)
                 | Self::AnnounceBackup(_)
                 | Self::RecordKeyUses(_)
+                | Self::RecordKmipUse(_)
         )
     }
 }

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{approvals, authorities, identities, imports, policies, secret_expiry, sessions};
+use super::{
+    approvals, authorities, identities, imports, kmip_deletion, policies, secret_expiry, sessions,
+};
 use crate::context::ApplyContext;
 use crate::{
     ApprovalRecord, DESTRUCTION_WAIT_MAX_S, DESTRUCTION_WAIT_MIN_S, ImportRecord, Outcome, Record,
@@ -165,6 +167,10 @@ impl SetTimeBack {
         let writes = secret_expiry::restart_periods(context.index, self.to_ms, |hidden| {
             hidden.hidden_ms > self.to_ms
         });
+        context.writes.append_new(writes);
+
+        let is_future = |since_ms| since_ms > self.to_ms;
+        let writes = kmip_deletion::restart_waits(context.index, self.to_ms, is_future);
         context.writes.append_new(writes);
     }
 

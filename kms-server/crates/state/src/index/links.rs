@@ -31,6 +31,12 @@ pub(super) enum LinkKind {
     AppHost,
     /// From the hash of a public key, in hex, to the id of the named host that has it.
     AppHostKey,
+    /// From the hash of a public key that is not revoked, in hex, to its KMIP client.
+    KmipClient,
+    /// From `SCOPE/NAME` to the id of a KMIP object that is not destroyed.
+    KmipName,
+    /// From a scope to the id of a destroyed KMIP object.
+    KmipDestroyed,
 }
 
 impl Index {
@@ -92,8 +98,34 @@ impl Index {
             for (key, _) in &progress.outdated_flows {
                 links.push(link(LinkKind::OutdatedFlows, &path(key), gateway_id));
             }
+        } else {
+            links = self.kmip_links_of(id);
         }
         links
+    }
+
+    fn kmip_links_of(&self, id: &RecordId) -> Vec<Link> {
+        if let RecordId::KmipClient(name) = id
+            && let Some(client) = self.kmip_client(name)
+        {
+            let keys = client.keys.iter().filter(|key| !key.is_revoked);
+            let hashes = keys.map(|key| hex::encode(key.spki_sha256));
+            return Vec::from_iter(hashes.map(|hash| (LinkKind::KmipClient, hash, name.clone())));
+        }
+
+        let RecordId::KmipObject(scope, object_id) = id else {
+            return Vec::new();
+        };
+        let Some(object) = self.kmip_object(scope, *object_id) else {
+            return Vec::new();
+        };
+        let link = |kind, from| (kind, from, object_id.to_string());
+        if object.is_destroyed() {
+            return vec![link(LinkKind::KmipDestroyed, scope.clone())];
+        }
+
+        let names = object.content.names.iter();
+        Vec::from_iter(names.map(|name| link(LinkKind::KmipName, format!("{scope}/{name}"))))
     }
 }
 

@@ -19,6 +19,7 @@ pub(crate) mod imports;
 pub(crate) mod incarnations;
 pub(crate) mod key_ring;
 pub(crate) mod keys;
+pub(crate) mod kmip;
 pub(crate) mod logins;
 pub(crate) mod operator_keys;
 pub(crate) mod outcome;
@@ -31,6 +32,7 @@ pub(crate) mod runs;
 pub(crate) mod sealed;
 pub(crate) mod secrets;
 
+use common::kmip::ObjectId;
 use common::register::end::ArchiveEnd;
 use common::register::hold::HoldId;
 use common::register::retention::StoredSchedule;
@@ -245,6 +247,17 @@ pub enum RecordId {
     AnnouncedBackup,
     /// The links that an operator has made for consoles, by the operator's id.
     ConsoleLinks(String),
+    KmipScope(String),
+    KmipClient(String),
+    /// An object without its value, by its scope and its id.
+    KmipObject(String, ObjectId),
+    KmipValue(String, ObjectId),
+    /// None for an object whose value no client has got.
+    KmipLastUse(String, ObjectId),
+    KmipCertificate,
+    KmipPrivateKey(kmip::KmipKeyOwner),
+    /// The highest count of changes that a backup has had; none before KMIP is used.
+    EverSavedChanges,
 }
 
 /// What is found there. What is large and not one of millions is boxed: each record has the size of
@@ -335,6 +348,7 @@ pub enum Record {
     DocumentBytes(u64),
     /// A secret without its values.
     Secret(Box<SecretRecord>),
+    /// The value of a secret or of a KMIP object, or a private key for KMIP.
     SecretValue(Sealed),
     SecretBytes(u64),
     /// Milliseconds since 1970-01-01 UTC.
@@ -395,6 +409,10 @@ pub enum Record {
     AnnouncedBackup(u64),
     /// Oldest first.
     ConsoleLinks(Vec<logins::ConsoleLink>),
+    KmipScope(kmip::KmipScope),
+    KmipClient(Box<kmip::KmipClient>),
+    KmipObject(Box<kmip::KmipObject>),
+    KmipCertificate(Box<kmip::KmipCertificate>),
 }
 
 impl RecordId {
@@ -462,7 +480,8 @@ macro_rules! sealed_field {
             | Record::GatewaySettings(_) | Record::UnarchivedSince(_)
             | Record::Hold(_) | Record::Archive(_) | Record::WrittenArchive(_)
             | Record::Schedule(_) | Record::AcceptedLoss(_) | Record::ArchiveEnd(_)
-            | Record::AnnouncedBackup(_) | Record::ConsoleLinks(_)
+            | Record::AnnouncedBackup(_) | Record::ConsoleLinks(_) | Record::KmipScope(_)
+            | Record::KmipClient(_) | Record::KmipObject(_) | Record::KmipCertificate(_)
             | Record::Binding(_) | Record::GatewayRuns(_) | Record::RunAcknowledgements(_)
             | Record::OperatorKey(_) | Record::TokenKeyEnd(_) | Record::UnusedLimit(_)
             | Record::StoredCertificates(_) | Record::CancelledSteps(_)

@@ -10,7 +10,7 @@ use fastrand::Rng;
 use self::arguments::Arguments;
 use super::access_action::{self, AccessAction};
 use super::inline::Action;
-use super::key_action::{Command, Event, KeyAction, Request};
+use super::key_action::{Command, Event, KeyAction, Kmip, Request};
 use super::model::Model;
 use super::sequence::State;
 use super::step::{Kind, Step, Topic};
@@ -32,7 +32,7 @@ impl Generator {
             .kinds()
             .filter(|kind| has_box(seed) || !kind.is_inline())
             .filter(|kind| is_prerequisite(*kind) || !is_left_out_for_records(*kind, seed))
-            .filter(|kind| seed >= FIRST_SEED_WITH_LATER_KINDS || !LATER_KINDS.contains(kind))
+            .filter(|kind| seed >= FIRST_SEED_WITH_LATER_KINDS || !is_later(*kind))
             .filter(|kind| seed >= FIRST_SEED_WITH_HANGS || *kind != HANG);
         let enabled = possible.filter(is_enabled);
         let kinds = enabled.flat_map(|kind| vec![kind; weight(kind)]).collect();
@@ -98,6 +98,10 @@ fn first_kinds(topic: Topic, seed: u64) -> Vec<Kind> {
     }
 }
 
+fn is_later(kind: Kind) -> bool {
+    LATER_KINDS.contains(&kind) || matches!(kind, Kind::Keys(KeyAction::Kmip(_)))
+}
+
 fn is_prerequisite(kind: Kind) -> bool {
     if let Kind::Access(action) = kind {
         return action.is_prerequisite();
@@ -142,6 +146,7 @@ fn weight(kind: Kind) -> usize {
         Kind::Keys(KeyAction::Command(command)) => command_weight(command),
         Kind::Keys(KeyAction::Request(request)) => request_weight(request),
         Kind::Keys(KeyAction::Event(event)) => event_weight(event),
+        Kind::Keys(KeyAction::Kmip(kmip)) => kmip_weight(kmip),
         Kind::Access(action) => action.weight(),
     }
 }
@@ -180,6 +185,15 @@ fn request_weight(request: Request) -> usize {
         Request::Rotate | Request::Encrypt | Request::Delete => 3,
         Request::Create | Request::DataKey => 1,
         Request::Destroy | Request::Configure | Request::Remove => 1,
+    }
+}
+
+fn kmip_weight(kmip: Kmip) -> usize {
+    match kmip {
+        Kmip::AddArray => 24,
+        Kmip::Create | Kmip::Register | Kmip::Rekey => 8,
+        Kmip::Destroy | Kmip::UndeleteAll | Kmip::EraseAll => 5,
+        Kmip::DestroyAll => 1,
     }
 }
 

@@ -4,10 +4,10 @@ use fastrand::Rng;
 use strum::IntoEnumIterator;
 
 use super::layout::{
-    APPLICATION_KEYS, CORES, DEVICES, Process, RETENTION, SECRETS, Volume, key_of,
+    APPLICATION_KEYS, CORES, DEVICES, KMIP_NAMES, Process, RETENTION, SECRETS, Volume, key_of,
 };
 use super::model::{Custody, Key, Model, Right, Scope, Secret};
-use crate::scenario::sequences::key_action::{Command, Event, KeyAction, Request};
+use crate::scenario::sequences::key_action::{Command, Event, KeyAction, Kmip, Request};
 use crate::scenario::sequences::sequence::State;
 use crate::scenario::sequences::step::{Kind, Step};
 
@@ -25,6 +25,7 @@ impl State for Model {
             KeyAction::Command(command) => arguments.command(command),
             KeyAction::Request(request) => arguments.request(request),
             KeyAction::Event(event) => arguments.event(event),
+            KeyAction::Kmip(kmip) => arguments.kmip(kmip),
         };
 
         text.filter(|text| self.hosts.is_possible(action, &Step::new(kind, text)))
@@ -142,6 +143,19 @@ impl<'a> Arguments<'a> {
             Event::LoseCore => self.one_of(CORES),
             Event::Adopt => self.writer_of_former_archive().and(self.one_of(CORES)),
             Event::RevertHost => self.one_of(["", "new-id"]),
+        }
+    }
+
+    fn kmip(&mut self, kmip: Kmip) -> Option<String> {
+        let keys = &self.model.kms.kmip;
+        let names = KMIP_NAMES.into_iter();
+
+        match kmip {
+            Kmip::AddArray => Some(String::new()),
+            Kmip::Create | Kmip::Register => self.one_of(names.filter(|it| !keys.has_name(it))),
+            Kmip::Rekey | Kmip::Destroy => self.one_of(names.filter(|it| keys.has_name(it))),
+            Kmip::DestroyAll => keys.live().next().map(|_| String::new()),
+            Kmip::UndeleteAll | Kmip::EraseAll => keys.destroyed().next().map(|_| String::new()),
         }
     }
 

@@ -41,5 +41,8 @@ pub(super) const APPLICATION_PREFIX: &str = "app/db/";
 pub(super) const APPLICATION_KEYS: [&str; 2] = ["app/db/notes", "app/db/images"];
 pub(super) const SECRETS: [&str; 2] = ["app/db/master", "app/db/token"];
 
+pub(super) const KMIP_SCOPE: &str = "disks";
+pub(super) const KMIP_NAMES: [&str; 2] = ["pool-1", "pool-2"];
+
 /// The setting of the archive's retention.
 pub(super) const RETENTION: &str = "keep_days";

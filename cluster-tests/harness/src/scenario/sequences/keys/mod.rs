@@ -67,6 +67,8 @@ impl Sequence for KeySequence {
         if self.model.hosts.has_node() {
             self.world.wait_until_connected()?;
             self.check.state(&self.world, &mut self.model);
+        } else if before.hosts.has_node() {
+            self.check.outage(&self.world, &self.model);
         }
 
         Ok(Record {

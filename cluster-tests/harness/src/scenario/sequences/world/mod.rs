@@ -52,7 +52,7 @@ impl Setup {
             Topic::Traffic => {
                 "root, iproute2, nftables, keepalived, FreeRADIUS, curl and systemctl"
             }
-            Topic::Keys => "root, loop devices, e2fsprogs, bindfs and faketime",
+            Topic::Keys => "root, loop devices, e2fsprogs, bindfs, faketime and PyKMIP",
             Topic::Access => "root, faketime, unshare, setpriv, openssl and curl",
         }
     }
@@ -76,6 +76,7 @@ impl Setup {
                 disk.is_some()
                     && Clock::new(dir, "probe").is_some()
                     && testkit::Share::is_possible()
+                    && crate::peers::kmip::python().is_some()
             }
             Topic::Access => {
                 let dir = tempfile::tempdir().expect("a temporary folder");

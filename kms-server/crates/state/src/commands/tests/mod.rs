@@ -18,6 +18,7 @@ mod imports;
 mod incarnations;
 mod invitations;
 mod keys;
+mod kmip;
 mod labels;
 mod logins;
 mod operator_keys;

@@ -2,6 +2,7 @@
 //! reports with what the steps have broken. Each function returns what is affected.
 
 mod archives;
+mod kmip;
 
 use self::archives::{
     destroyed_versions, incomplete_rewraps, missing_messages, uncounted_messages,
@@ -81,6 +82,12 @@ impl Check {
         self.violations.report(Symptom::LossNotNamed, lost);
     }
 
+    /// Checks what must hold when the node has stopped.
+    pub(super) fn outage(&mut self, world: &World, model: &Model) {
+        self.violations
+            .report(Symptom::KmipAnswersOutage, kmip::answers(world, model));
+    }
+
     /// Checks all that must hold while the node runs.
     pub(super) fn state(&mut self, world: &World, model: &mut Model) {
         self.violations
@@ -89,6 +96,12 @@ impl Check {
             .confirm(Symptom::SecretLost, || lost_secrets(world, model));
         self.violations
             .confirm(Symptom::WrongSecret, || wrong_secrets(world, model));
+
+        self.violations
+            .confirm(Symptom::KmipKeyLost, || kmip::lost_keys(world, model));
+        self.violations
+            .confirm(Symptom::KmipKeyErased, || kmip::erased_keys(world, model));
+        self.opened.kmip_keys += model.kms.kmip.live().count();
 
         let secrets = model.kms.secrets.values();
         self.opened.secret_versions += secrets.flat_map(|secret| secret.readable()).count();

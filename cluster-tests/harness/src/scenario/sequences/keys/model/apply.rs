@@ -18,6 +18,7 @@ impl Model {
             KeyAction::Command(command) if answer.is_done => self.command(command, step, answer),
             KeyAction::Request(request) if answer.is_done => self.request(request, step, answer),
             KeyAction::Event(event) if answer.is_done => self.event(event, step, answer),
+            KeyAction::Kmip(kmip) => self.kmip(kmip, step.argument(0), answer),
 
             // Ward owes these, so the check demands the version also after a refusal.
             KeyAction::Command(Command::SecretUndelete) => {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::scenario::sequences::key_action::{Command, Event, KeyAction};
+use crate::scenario::sequences::key_action::{Command, Event, KeyAction, Kmip};
 use crate::scenario::sequences::keys::layout::{Process, Volume, receiver_of};
 use crate::scenario::sequences::step::Step;
 
@@ -19,6 +19,7 @@ pub(crate) struct Hosts {
     pub(super) is_disk_abandoned: bool,
     /// Of the first core's present host and disk.
     pub(super) has_snapshot: bool,
+    pub(super) has_array: bool,
 }
 
 impl Hosts {
@@ -79,6 +80,8 @@ impl Hosts {
             KeyAction::Command(Command::BackupRemove) => self.can_back_up(),
             KeyAction::Command(_) | KeyAction::Request(_) => self.has_node(),
             KeyAction::Event(event) => self.can_happen(event, step),
+            KeyAction::Kmip(Kmip::AddArray) => self.can_back_up() && !self.has_array,
+            KeyAction::Kmip(_) => self.has_node() && self.has_array,
         }
     }
 

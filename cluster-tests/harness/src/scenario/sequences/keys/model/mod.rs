@@ -6,6 +6,7 @@ mod archives;
 mod holds;
 mod hosts;
 mod key;
+mod kmip;
 mod records;
 mod secret;
 #[cfg(test)]
@@ -18,6 +19,7 @@ pub(super) use self::archives::{ArchiveNumber, Custody};
 use self::holds::Holds;
 use self::hosts::Hosts;
 pub(super) use self::key::{Key, Scope};
+use self::kmip::KmipKeys;
 pub(super) use self::secret::{Right, Secret};
 use super::layout::{DEVICES, Process, key_of};
 
@@ -43,6 +45,7 @@ pub(crate) struct Model {
 pub(super) struct Kms {
     pub(super) keys: BTreeMap<String, Key>,
     pub(super) secrets: BTreeMap<String, Secret>,
+    pub(super) kmip: KmipKeys,
 }
 
 /// A ciphertext that the application stores.

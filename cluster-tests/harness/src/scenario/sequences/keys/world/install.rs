@@ -29,6 +29,7 @@ impl World {
                 address: free_address(),
                 token_file: dir.path().join("agent/token"),
             },
+            array: None,
             server: AckServer::start(),
             listeners: BTreeMap::new(),
             volumes: Volumes::new(dir.path()),

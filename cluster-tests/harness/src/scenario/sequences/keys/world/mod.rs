@@ -1,6 +1,6 @@
 //! The running hospital of the topic *keys*, on loopback: a node with a share for backups, a core
-//! with a disk for its archive, perhaps a second core, an edge with two devices, and an
-//! application's agent.
+//! with a disk for its archive, perhaps a second core, an edge with two devices, an
+//! application's agent, and perhaps a KMIP listener with a storage array.
 
 mod agent;
 mod archives;
@@ -8,6 +8,7 @@ mod commands;
 mod cores;
 mod events;
 mod install;
+mod kmip;
 mod practice;
 mod volumes;
 
@@ -24,6 +25,7 @@ use super::layout::{CORES, Process};
 use super::model::{Answer, Model};
 use crate::cluster::clock::Clock;
 use crate::peers::hl7::AckServer;
+use crate::peers::kmip::KmipClient;
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
 use crate::process::wait;
@@ -35,9 +37,11 @@ use crate::scenario::sequences::step::Step;
 pub(super) struct World {
     /// By the name of their folder.
     processes: BTreeMap<String, Running>,
-    /// False from a start or a jump of the clocks until agent and cores have reached the node.
+    /// False from a start or a jump of the clocks until the other processes have reached the node.
     is_connected: bool,
     pub(super) agent: Agent,
+    /// From the step `add-array` on.
+    array: Option<KmipClient>,
     server: AckServer,
     /// Where a device connects to reach a core.
     listeners: BTreeMap<(&'static str, Process), SocketAddr>,
@@ -70,6 +74,7 @@ impl World {
                 self.agent.request(request, step, &value, model)
             }
             KeyAction::Event(event) => Ok(self.event(event, step, model)),
+            KeyAction::Kmip(kmip) => self.kmip(kmip, step, model),
         }
     }
 
@@ -85,11 +90,12 @@ impl World {
                 .is_none_or(|it| self.core_status(core)["pid"] == it.pid().as_raw_nonzero().get())
         };
         let connected = wait::within(wait::DEADLINE, || {
-            (self.agent.is_healthy() && CORES.into_iter().all(has_reported)).then_some(())
+            let has_cores = || CORES.into_iter().all(has_reported);
+            (self.agent.is_healthy() && has_cores() && self.is_array_served()).then_some(())
         });
 
         self.is_connected = connected.is_some();
-        connected.ok_or_else(|| Inconclusive("agent or core does not reach the node".to_owned()))
+        connected.ok_or_else(|| Inconclusive("a process does not reach the node".to_owned()))
     }
 
     fn start_process(&mut self, process: Process) {
