@@ -1142,6 +1142,9 @@ pub struct ReportedHost {
     /// The ids of checks that have timed out or failed on it.
     #[prost(string, repeated, tag = "14")]
     pub failed_checks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// How the scanner has logged in, if the report says: 1 for SSH, 2 for SMB, 4 for ESXi, added up.
+    #[prost(uint32, tag = "15")]
+    pub logins: u32,
 }
 /// What one check has found on one port.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -90,6 +90,13 @@ pub mod severity {
     pub const CRITICAL: u32 = 4;
 }
 
+/// The bits of `ReportedHost.logins`.
+pub mod login {
+    pub const SSH: u32 = 1;
+    pub const SMB: u32 = 2;
+    pub const ESXI: u32 = 4;
+}
+
 /// The CVE numbers in a text; also `cve2017-5638` and `CVE_2019_0708`.
 #[must_use]
 pub fn cves_in(text: &str) -> Vec<String> {

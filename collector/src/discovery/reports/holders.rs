@@ -110,6 +110,16 @@ impl<'a> Holders<'a> {
         }
     }
 
+    /// Whether its device is known for the time of the scan itself. Otherwise DHCP may have given
+    /// the address to another one meanwhile.
+    pub(super) fn is_certain(&self, host: &ScannedHost) -> bool {
+        let id = host.owner.as_ref().map_or("", |owner| &owner.id);
+        let mut periods = self.periods.get(&host.address).into_iter().flatten();
+
+        self.with_mac(host).contains(id)
+            || periods.any(|it| it.device_id == id && it.contains(host.scanned_ms))
+    }
+
     /// The devices that have one of its MAC addresses.
     pub(super) fn with_mac(&self, host: &ScannedHost) -> BTreeSet<&'a str> {
         let ids = host.macs.iter().filter_map(|mac| self.by_mac.get(mac));

@@ -157,7 +157,13 @@ impl Import<'_> {
         if (1..record.scanned_ms).contains(&scan.scanned_ms) {
             self.warnings.insert(OLDER.to_owned());
         }
-        record.compare((&scan, reported), &self.coverage, &mut self.comparison);
+        let is_certain = self.holders.is_certain(&scan);
+        record.compare(
+            (&scan, reported),
+            is_certain,
+            &self.coverage,
+            &mut self.comparison,
+        );
         record.merge(scan.without_ended());
 
         // Its former address would be listed as an unknown host.

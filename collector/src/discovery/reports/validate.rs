@@ -83,7 +83,7 @@ impl<'a> Report<'a> {
             !(result.is_fixed && is_future(result.time_ms.max(host.time_ms), self.now_ms))
         };
         let results = host.results.iter().filter(is_credible);
-        let results = results.map(|it| self.result(it, scanned_ms));
+        let results = results.map(|it| self.result(it, scanned_ms, host.logins));
         let results: Option<_> = results.collect();
         let mut macs = macs(host);
         macs.retain(|mac| !self.shared_macs.contains(mac));
@@ -109,7 +109,7 @@ impl<'a> Report<'a> {
         Ok(record)
     }
 
-    fn result(&self, result: &ReportedResult, scanned_ms: u64) -> Option<CheckResult> {
+    fn result(&self, result: &ReportedResult, scanned_ms: u64, logins: u32) -> Option<CheckResult> {
         let check = self.request.checks.get(result.check as usize)?;
         let transport = if result.is_udp {
             Transport::Udp
@@ -131,6 +131,7 @@ impl<'a> Report<'a> {
             stored_ms: self.now_ms,
             conditions: Conditions {
                 needs_login: result.needs_login,
+                logins,
                 quality: result.quality,
                 checks_digest: coverage.map_or(0, |it| it.checks_digest),
                 ports_digest: coverage.map_or(0, |it| it.ports_digest),

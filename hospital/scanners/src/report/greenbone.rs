@@ -2,7 +2,7 @@
 
 use std::io::BufRead;
 
-use collector_api::scan::{Scanner, cves_in, is_check_id, severity};
+use collector_api::scan::{Scanner, cves_in, is_check_id, login, severity};
 use collector_api::v1::{ReportedResult, ScanCheck, ScanCoverage};
 use common::error::Error;
 
@@ -49,6 +49,8 @@ struct Scan {
     /// How many reports have the element with the results.
     reports: usize,
     task: String,
+    /// It has the list of ports.
+    target: String,
     status: String,
     filter: String,
     /// Of the scan, or else of its latest result.
@@ -96,7 +98,7 @@ impl Reader<'_> {
             "result_count" => self.read_counts(xml)?,
             "task" => {
                 self.scan.task = element.attribute("id");
-                xml.skip()?;
+                self.read_target(xml)?;
             }
             "scan_run_status" => self.scan.status = xml.text()?,
             // The answer of `gvm-cli` ends with the filter for the list of reports.
@@ -113,6 +115,16 @@ impl Reader<'_> {
     fn read_children(&mut self, xml: &mut Xml<impl BufRead>) -> Result<(), Stop> {
         while let Some(element) = xml.child()? {
             self.read_element(xml, &element)?;
+        }
+        Ok(())
+    }
+
+    fn read_target(&mut self, xml: &mut Xml<impl BufRead>) -> Result<(), Stop> {
+        while let Some(element) = xml.child()? {
+            if element.name() == "target" {
+                self.scan.target = element.attribute("id");
+            }
+            xml.skip()?;
         }
         Ok(())
     }
@@ -215,9 +227,9 @@ impl Reader<'_> {
         match name {
             "MAC" | "MAC-Ifaces" => add_macs(&mut host.macs, &value),
             "hostname" if host.hostname.is_empty() => host.hostname = value,
-            "Auth-SSH-Success" | "Auth-SMB-Success" | "Auth-ESXi-Success" => {
-                host.is_authenticated = true;
-            }
+            "Auth-SSH-Success" => host.logins |= login::SSH,
+            "Auth-SMB-Success" => host.logins |= login::SMB,
+            "Auth-ESXi-Success" => host.logins |= login::ESXI,
             "ports" | "tcp_ports" | "udp_ports" => {
                 let protocol = if name == "udp_ports" { "udp" } else { "tcp" };
                 for number in value.split(',') {
@@ -263,6 +275,7 @@ impl Reader<'_> {
         for host in self.draft.hosts() {
             let times = [host.time_ms, scan.time_ms, scan.result_ms];
             host.time_ms = times.into_iter().find(|ms| *ms != 0).unwrap_or(0);
+            host.is_authenticated |= host.logins != 0;
             host.is_reached |= host.is_authenticated;
             for result in &mut host.results {
                 result.needs_login &= host.is_authenticated;
@@ -293,7 +306,7 @@ impl Scan {
         let mut coverage = ScanCoverage {
             has_other_checks: true,
             checks_digest: digest(&self.task),
-            ports_digest: digest(&self.task),
+            ports_digest: digest(&format!("{}{}", self.task, self.target)),
             ..ScanCoverage::default()
         };
         let mut is_one_page = self.results < self.selected_results;

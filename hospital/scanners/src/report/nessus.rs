@@ -3,7 +3,7 @@
 use std::io::BufRead;
 
 use collector_api::limits::HOST_RESULTS_MAX;
-use collector_api::scan::{Scanner, cves_in, is_check_id, severity};
+use collector_api::scan::{Scanner, cves_in, is_check_id, login, severity};
 use collector_api::v1::{PortRange, ReportedHost, ReportedResult, ScanCheck, ScanCoverage};
 
 use super::draft::{
@@ -217,7 +217,10 @@ impl Reader<'_> {
         for (name, value) in output.lines().filter_map(|line| line.split_once(':')) {
             let [name, value] = [name, value].map(str::trim);
             match name {
-                "Credentialed checks" => host.reported.is_authenticated |= value.starts_with("yes"),
+                "Credentialed checks" if value.starts_with("yes") => {
+                    host.reported.is_authenticated = true;
+                    host.reported.logins |= login_of(value);
+                }
                 "Scan type" => host.reported.is_by_agent = value.contains("Agent"),
                 "Display superseded patches" => host.hides_superseded = value.starts_with("no"),
                 _ => {}
@@ -271,6 +274,7 @@ impl Reader<'_> {
         known.time_ms = known.time_ms.max(time_ms);
         known.informational += new.informational;
         known.is_by_agent = new.is_by_agent;
+        known.logins |= new.logins;
         known.is_reached |= has_logged_in;
         known.is_authenticated |= has_logged_in && !host.has_login_problem && !may_hide_results;
         known.is_complete &= !host.is_interrupted && !host.has_unreadable_result;
@@ -315,6 +319,15 @@ impl Host {
     /// A scan that was cancelled leaves hosts with a start and without an end.
     fn has_ended(&self) -> bool {
         self.has_end || (self.seconds.is_empty() && self.local_time.is_empty())
+    }
+}
+
+/// Reads the end of `yes, as 'admin' via smb`.
+fn login_of(text: &str) -> u32 {
+    match &*text.rsplit(' ').next().unwrap_or_default().to_lowercase() {
+        "ssh" => login::SSH,
+        "smb" => login::SMB,
+        _ => 0,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::BufRead;
 
-use collector_api::scan::{Scanner, cves_in, is_check_id, one_line, severity};
+use collector_api::scan::{Scanner, cves_in, is_check_id, login, one_line, severity};
 use collector_api::v1::{ReportedResult, ScanCheck, ScanCoverage};
 use common::error::Error;
 use common::time::DAY_MS;
@@ -93,6 +93,10 @@ struct Table {
     /// Whether all dates can begin with the month, and with the day.
     orders: [bool; 2],
     has_ambiguous_date: bool,
+    /// Whether a host's results follow its informational rows, which then show no end of them.
+    has_late_results: bool,
+    /// The host of the last row, if that is one with a QID.
+    last_host: Option<usize>,
     is_in_footer: bool,
     is_damaged: bool,
 }
@@ -134,6 +138,8 @@ impl Table {
             hosts: Vec::new(),
             orders: [true; 2],
             has_ambiguous_date: false,
+            has_late_results: false,
+            last_host: None,
             is_in_footer: false,
             is_damaged: false,
         }
@@ -143,6 +149,8 @@ impl Table {
         if row.iter().all(|cell| cell.trim().is_empty()) {
             return Ok(());
         }
+        self.last_host = None;
+
         // The API marks where its rows end, and says there whether more are to be fetched.
         let first = row.get(0).unwrap_or_default();
         if first.starts_with("----") || self.is_in_footer {
@@ -225,6 +233,7 @@ impl Table {
         let Some(position) = self.host(name, line)? else {
             return Ok(());
         };
+        self.last_host = Some(position);
         self.describe_host(position, &get);
         self.add_result(position, line, &get)
     }
@@ -278,7 +287,10 @@ impl Table {
             reported.hostname = one_line(get(Column::Dns), NAME_CHARS_MAX);
         }
         reported.is_by_agent = get(Column::Tracking).to_uppercase().contains("AGENT");
-        reported.is_authenticated |= reported.is_by_agent || LOGINS.contains(&qid);
+        if let Some((_, login)) = LOGINS.iter().find(|(own, _)| *own == qid) {
+            reported.logins |= login;
+        }
+        reported.is_authenticated |= reported.is_by_agent || reported.logins != 0;
         reported.is_reached |= reported.is_authenticated || qid == OPEN_TCP_SERVICES;
         reported.is_complete &= !INTERRUPTIONS.contains(&qid);
     }
@@ -316,6 +328,7 @@ impl Table {
         if is_information {
             return Ok(());
         }
+        self.has_late_results |= host.has_basic_information;
         let Some(severity) = severity_of(get(Column::Severity)) else {
             reported.is_complete = false;
             let name = get(Column::Address);
@@ -413,10 +426,16 @@ impl Table {
             // Qualys retains the status until it has tested the same thing again.
             if has_status {
                 (reported.is_reached, reported.is_authenticated) = (true, true);
+                reported.logins = 0;
             }
         }
         for position in unreadable {
             self.draft.refuse_host(position, CONFLICTING_TIMES);
+        }
+
+        if let Some(position) = self.last_host.filter(|_| self.has_late_results) {
+            self.draft.hosts()[position].is_complete = false;
+            self.draft.warn(NO_END);
         }
 
         match self.coverage(has_status) {
@@ -503,13 +522,15 @@ const BASICS: [&str; 5] = [OPEN_TCP_SERVICES, "6", "45039", "45017", "45038"];
 const TRUNCATED: &str = "1980";
 
 /// The QIDs that say that a login to Windows or Unix has worked, and that one has failed.
-const LOGINS: [&str; 2] = ["70053", "38307"];
+const LOGINS: [(&str, u32); 2] = [("70053", login::SMB), ("38307", login::SSH)];
 const LOGIN_PROBLEMS: [&str; 2] = ["105015", "105053"];
 
 /// Those that say that something has interfered with the scan, or that a server stopped answering.
 const INTERRUPTIONS: [&str; 2] = ["42432", "86476"];
 
 const NO_RESULTS: Omission = Omission::Skipped("the report has no results for it");
+const NO_END: &str = "nothing shows that the file is not cut within its last host, so missing rows \
+    resolve nothing of that one";
 const UNREADABLE_TIME: &str = "a time of it cannot be read: download the report again";
 const CONFLICTING_TIMES: &str =
     "the file's dates are in the future, or begin now with the month and now with the day";

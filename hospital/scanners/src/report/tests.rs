@@ -2,6 +2,7 @@
 
 use std::io::{BufReader, Read};
 
+use collector_api::scan::login;
 use collector_api::v1::{ReportedHost, ReportedResult};
 use jiff::tz::TimeZone;
 
@@ -93,6 +94,8 @@ fn nessus_says_how_far_it_got_with_a_host() {
     assert!(plain.is_authenticated && plain.results[0].needs_login);
     assert!(!first_host(&with(110_385, "")).is_authenticated);
     assert!(!first_host(&with(19506, "Display superseded patches : no")).is_authenticated);
+    let by_smb = with(19506, "Credentialed checks : yes, as 'ssh' via smb\n");
+    assert_eq!(first_host(&by_smb).logins, login::SMB);
     assert!(first_host(&with(19506, "Scan type : Windows Agent")).is_by_agent);
     assert!(!first_host(&with(11933, "")).is_complete);
     assert!(!first_host(&with(1, "").replace("HOST_END", "HOST_START")).is_complete);
@@ -264,6 +267,21 @@ fn greenbone_gives_results_with_the_details_that_follow_them() {
 }
 
 #[test]
+fn greenbone_shows_its_logins_and_that_another_target_may_have_other_ports() {
+    let whole = greenbone("", "");
+    let with_login = whole.replace("<name>MAC", "<name>Auth-SSH-Success");
+    assert_eq!(first_host(&with_login).logins, login::SSH);
+
+    let [one, other] = ["a", "b"].map(|target| {
+        let task = format!("<task id=\"t\"><name>n</name><target id=\"{target}\"/></task>");
+        let report = read_one(&whole.replace("<task id=\"t\"/>", &task));
+        report.request.coverage.unwrap()
+    });
+    assert_eq!(one.checks_digest, other.checks_digest);
+    assert_ne!(one.ports_digest, other.ports_digest);
+}
+
+#[test]
 fn a_part_of_a_report_of_greenbone_shows_the_end_of_nothing() {
     let whole = greenbone("", "");
     for text in [
@@ -334,6 +352,23 @@ fn a_filtered_or_cut_file_of_qualys_shows_the_end_of_nothing() {
     ] {
         assert_eq!(read_one(&text).request.coverage, None, "{text}");
     }
+}
+
+#[test]
+fn the_last_host_of_qualys_is_complete_only_if_no_result_could_follow() {
+    let is_complete = |rows: &[&str]| {
+        first_host(&format!("IP,QID,Type,Severity\n{}\n", rows.join("\n"))).is_complete
+    };
+    let result = "10.7.0.9,7,Vuln,5";
+    let information = "10.7.0.9,82023,Ig,1";
+
+    assert!(is_complete(&[result, information]));
+    assert!(!is_complete(&[information, result]));
+    assert!(is_complete(&[
+        information,
+        result,
+        "10.7.0.1,,host not alive"
+    ]));
 }
 
 #[test]

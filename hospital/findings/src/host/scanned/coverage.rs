@@ -24,6 +24,7 @@ pub struct Coverage<'a> {
 pub enum Gap {
     Undated,
     Future,
+    Identity,
     Report,
     NotReached,
     Interrupted,
@@ -64,13 +65,15 @@ impl<'a> Coverage<'a> {
             || (needed.quality != 0 && needed.quality < stated.quality_min)
             || !(stated.has_other_checks || self.finding_checks.contains(id));
         let has_failed = host.failed_checks.iter().any(|failed| failed == id);
+        let has_other_login = host.logins != 0 && needed.logins & !host.logins != 0;
+        let has_login = host.is_authenticated && !has_other_login;
 
         let gaps = [
             (host.time_ms == 0, Gap::Undated),
             (is_future(host.time_ms, self.now_ms), Gap::Future),
             (!host.is_reached, Gap::NotReached),
             (!host.is_complete || has_failed, Gap::Interrupted),
-            (needed.needs_login && !host.is_authenticated, Gap::NoLogin),
+            (needed.needs_login && !has_login, Gap::NoLogin),
             (is_hidden, Gap::Filter),
             (!self.has_selected(stated, id, result), Gap::Check),
             (needed.options & !stated.options != 0, Gap::Options),
@@ -114,12 +117,18 @@ impl Gap {
         match self {
             Self::Undated => "the report has no time",
             Self::Future => "the report's time is in the future",
+            Self::Identity => {
+                "the host may be another one: it has no MAC address, and the device was seen at its \
+                 address only before or after the scan"
+            }
             Self::Report => "the report does not show what the scan has looked for",
             Self::NotReached => "no port of the host has answered",
             Self::Interrupted => {
                 "the host's scan or the check has not run to its end, or ports stopped answering"
             }
-            Self::NoLogin => "they were found after a login, and this scan had none that worked",
+            Self::NoLogin => {
+                "they were found after a login that this scan lacked, or that had a problem"
+            }
             Self::Filter => "the report's filter may hide them",
             Self::Check => "this scan may not have run their checks",
             Self::Options => "they were found with options such as thorough tests",

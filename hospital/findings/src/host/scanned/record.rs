@@ -94,10 +94,11 @@ impl ScannedHost {
     }
 
     /// Ends the results that a later scan lacks, if it could have found them. `scan` was made of
-    /// `reported`.
+    /// `reported`, and `is_certain` says whether it is known to be of the same host.
     pub fn compare(
         &mut self,
         (scan, reported): (&Self, &ReportedHost),
+        is_certain: bool,
         coverage: &Coverage<'_>,
         comparison: &mut Comparison,
     ) {
@@ -116,6 +117,7 @@ impl ScannedHost {
             }
 
             let ending = match ending {
+                _ if !is_certain => Err(Gap::Identity),
                 Some(_) if time_ms == 0 => Err(Gap::Undated),
                 Some(ending) => Ok(ending),
                 None => coverage

@@ -29,6 +29,9 @@ pub struct CheckResult {
 pub struct Conditions {
     #[serde(rename = "login")]
     pub needs_login: bool,
+    /// Those of its host.
+    #[serde(default)]
+    pub logins: u32,
     pub quality: u32,
     #[serde(rename = "checks")]
     pub checks_digest: u32,
