@@ -158,11 +158,8 @@ def key_of(field: Item) -> tuple[Tags, Any]:
 
 def significant(structure: Item) -> list[Item]:
     """The text of a failure is free, and an index of 0 may be left out."""
-    return [
-        field
-        for field in structure.value
-        if field.tag != Tags.RESULT_MESSAGE and (field.tag, field.value) != (Tags.ATTRIBUTE_INDEX, 0)
-    ]
+    fields = [field for field in structure.value if field.tag != Tags.RESULT_MESSAGE]
+    return [field for field in fields if (field.tag, field.value) != (Tags.ATTRIBUTE_INDEX, 0)]
 
 
 def is_unordered(operation: Operation, request: Item) -> bool:
@@ -172,7 +169,7 @@ def is_unordered(operation: Operation, request: Item) -> bool:
 
 
 def in_order_of(expected: Item, actual: Item) -> Item:
-    """Sorts the payload like the expected one, and drops the entries that the case does not name."""
+    """Sorts the payload like the expected one, and drops entries that the case lacks."""
     order = [key_of(field) for field in expected.at(Tags.RESPONSE_PAYLOAD).value]
     payload = actual.at(Tags.RESPONSE_PAYLOAD)
     named = [field for field in payload.value if key_of(field) in order or not key_of(field)[1]]

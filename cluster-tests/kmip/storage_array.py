@@ -1,6 +1,7 @@
 """A storage array that uses PyKMIP's client: storage_array.py ADDRESS FOLDER COMMAND ARGUMENT…
 
 It prints a line of JSON for each result. A failure has `refused` with KMIP's reason, or `closed`.
+Without a command it runs each line of its input, and prints `null` after the results of each.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import logging
 import os
 import select
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from typing import Any
 
@@ -82,7 +83,7 @@ def names_until_input_ends(prefix: str) -> Iterator[str]:
     return itertools.takewhile(lambda _: not select.select([sys.stdin], [], [], 0)[0], names)
 
 
-def main(address: str, folder: str, *arguments: str) -> None:
+def run(address: str, folder: str, arguments: Sequence[str]) -> None:
     """An argument such as `get` names the command for those after it."""
     commands = {it.__name__: it for it in (create, register, rekey, destroy, get, locate)}
     action = commands[arguments[0]]
@@ -95,6 +96,15 @@ def main(address: str, folder: str, *arguments: str) -> None:
         is_endless = argument.endswith("-*")
         for text in names_until_input_ends(argument[:-2]) if is_endless else [argument]:
             print(json.dumps(attempt(address, folder, action, text)), flush=True)
+
+
+def main(address: str, folder: str, *arguments: str) -> None:
+    if arguments:
+        return run(address, folder, arguments)
+
+    for line in sys.stdin:
+        run(address, folder, line.split())
+        print("null", flush=True)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import subprocess
 from kmip.core.enums import Operation, Tags
 from kmip.core.enums import ResultReason as Reason
 
-from case import ADDRESS, Case, wait_until, ward
+from case import ADDRESS, Case, run, wait_until, ward
 from payloads import identifier, identifiers, material, name, new_key
 from wire import Refused, attribute, batch_item, decode, item, message, payload_of, tls_context
 
@@ -33,12 +33,18 @@ class Clients(Case):
 
     def test_a_revocation_holds_from_the_next_request_of_an_open_connection(self):
         uid = identifier(self.create())
-        revoked = self.connect(self.add_client("stolen", self.scope))
+        folder = self.add_client("stolen", self.scope)
+        revoked = self.connect(folder)
         revoked.call(Operation.GET, uid)
 
         ward("kmip", "client", "revoke", "stolen", "--yes")
         reason = Reason.AUTHENTICATION_NOT_SUCCESSFUL
         self.assert_refused(reason, "revoked", Operation.GET, uid, server=revoked)
+
+        again = ("client", "add", "stolen", "--out", folder)
+        self.assertIn("was revoked", self.operate(*again).stderr)
+        self.assertEqual(self.operate(*again, "--accept-revoked").returncode, 0)
+        self.connect(folder).call(Operation.GET, uid)
 
     def test_an_unknown_client_is_listed_and_can_be_added_by_its_fingerprint(self):
         folder = self.folder / "unknown"
@@ -74,6 +80,30 @@ class Clients(Case):
             (response,) = decode(self.server.exchange(request))
             version = response.at(Tags.RESPONSE_HEADER, Tags.PROTOCOL_VERSION)
             self.assertEqual([it.value for it in version.value], [1, minor])
+
+
+class Settings(Case):
+    def test_a_narrower_or_mistyped_grant_is_named(self):
+        warnings = run("kmip", "grant", "app:kmip", "--scope", "mistyped").stderr
+        self.assertIn("no scope mistyped", warnings)
+        self.assertIn("ward policy remove grant-kmip-", warnings)
+
+    def test_a_certificate_that_clients_would_refuse_is_not_imported(self):
+        files = ("--certificate", self.folder / "client.pem", "--key", self.folder / "client.key")
+        refused = run("kmip", "certificate", "import", *files, "--replace")
+        self.assertIn("serverAuth", refused.stderr)
+
+    def test_a_sealed_cluster_closes_connections_and_says_why(self):
+        uid = self.create()
+        self.assertIn("KMIP", run("seal", "--yes").stderr)
+        try:
+            self.assertIn("the cluster is sealed", run("kmip", "status").stdout)
+            self.assertRaises((EOFError, OSError), self.get, uid)
+        finally:
+            ward("unseal")
+
+        self.server = self.connect()
+        self.assertEqual(len(self.get(uid)), 32)
 
 
 class BadInput(Case):

@@ -4,7 +4,15 @@ import hashlib
 import json
 from pathlib import Path
 
-from kmip.core.enums import Operation, QueryFunction, RevocationReasonCode, State, Tags, Types
+from kmip.core.enums import (
+    KeyFormatType,
+    Operation,
+    QueryFunction,
+    RevocationReasonCode,
+    State,
+    Tags,
+    Types,
+)
 from kmip.core.enums import ResultReason as Reason
 
 from case import Case, run, wait_until, ward
@@ -71,13 +79,25 @@ class Objects(Case):
     def test_rekey_moves_the_name_and_retains_the_former_key(self):
         former = self.create(name("volume 1"), attribute("Object Group", "pool"))
         key = self.get(former)
-        self.assert_refused(Reason.INVALID_FIELD, "name", Operation.CREATE, *new_key(name("volume 1")))
+        second = new_key(name("volume 1"))
+        self.assert_refused(Reason.INVALID_FIELD, "`volume 1`", Operation.CREATE, *second)
 
         (new,) = identifiers(self.server.call(Operation.REKEY, identifier(former)))
         self.assertEqual(self.locate(name("volume 1")), [new])
         self.assertEqual(self.locate(attribute("Object Group", "pool")), [new, former])
         self.assertEqual(self.get(former), key)
         self.assertNotEqual(self.get(new), key)
+
+    def test_a_registered_key_may_name_a_compression(self):
+        block = [
+            item(Tags.KEY_FORMAT_TYPE, KeyFormatType.RAW),
+            Item(Tags.KEY_COMPRESSION_TYPE, Types.ENUMERATION, 1),
+            item(Tags.KEY_VALUE, [item(Tags.KEY_MATERIAL, bytes(range(32)))]),
+        ]
+        key = item(Tags.SYMMETRIC_KEY, [item(Tags.KEY_BLOCK, block)])
+
+        (uid,) = identifiers(self.server.call(Operation.REGISTER, *new_key(), key))
+        self.assertEqual(self.get(uid), bytes(range(32)))
 
     def test_query_lists_exactly_what_is_not_refused_by_name(self):
         query = item(Tags.QUERY_FUNCTION, QueryFunction.QUERY_OPERATIONS)
@@ -103,7 +123,7 @@ class Objects(Case):
         uid = self.create()
         key = self.get(uid)
 
-        lines = run("audit", "tail", "--limit", "20", "--output", "json").stdout
+        lines = run("audit", "tail", "--by", "client:objects", "--output", "json").stdout
         (read,) = [it for it in lines.splitlines() if uid in it and '"ReadKmipObject"' in it]
         self.assertIn("client=objects from=127.0.0.1 operation=Get", read)
         self.assertNotIn(key.hex(), lines)
@@ -155,3 +175,8 @@ class Quota(Case):
         self.assert_refused(Reason.GENERAL_FAILURE, "kmip quota", Operation.CREATE, *new_key())
         self.server.call(Operation.ACTIVATE, identifier(uid))
         self.assertEqual(len(self.get(uid)), 32)
+
+        check = ("cluster", "status", "--check", "--only", "kmip")
+        wait_until(lambda: "the scope quota has used" in run(*check).stdout)
+        ward("kmip", "quota", "2", "--scope", self.scope)
+        wait_until(lambda: run(*check).returncode == 0)

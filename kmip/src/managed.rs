@@ -147,8 +147,10 @@ fn aes_material(block: Fields<'_>) -> Result<(Option<u32>, &[u8]), Refusal> {
 }
 
 fn key_material(block: Fields<'_>, formats: [u32; 2]) -> Result<(Option<u32>, &[u8]), Refusal> {
+    // Compression means something only for elliptic curves, and some clients always name one.
     let block = block.only(&[
         Field::KeyFormatType,
+        Field::KeyCompressionType,
         Field::KeyValue,
         Field::CryptographicAlgorithm,
         Field::CryptographicLength,

@@ -86,11 +86,14 @@ impl Object {
         changed.set(LAST_CHANGE_DATE, Value::DateTime(now_s()));
 
         let names = self.instances(NAME).filter_map(|it| name_text(&it.value));
-        let attributes = changed.attributes.into_iter().map(|it| kmip::Attribute {
-            name: it.name,
-            index: it.index,
-            value: encode_value(it.value),
-        });
+        let attributes = changed
+            .attributes
+            .into_iter()
+            .map(|stored| kmip::Attribute {
+                name: stored.name,
+                index: stored.index,
+                value: encode_value(stored.value),
+            });
         Content {
             state: self.stored_state,
             activation_s: self.date(ACTIVATION_DATE),

@@ -131,8 +131,16 @@ impl Calls<'_> {
             value: managed.encode().into(),
             write: None,
         };
-        call(self.cluster, request).await?;
-        Ok(())
+        match call(self.cluster, request).await {
+            Ok(_) => Ok(()),
+            // Libraries supply a name where their user has given none. Only the client reads this.
+            Err(error) if error.reason() == Reason::NameTaken => {
+                let names = object.stored_content().names.join("`, `");
+                let message = format!("{}: `{names}`", error.message());
+                Err(ResultReason::InvalidField.because(message).into())
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Reads an object, changes it and stores it, again if another request has changed it.

@@ -16836,6 +16836,9 @@ pub struct KmipListener {
     /// Whether it serves.
     #[prost(message, optional, tag = "3")]
     pub status: ::core::option::Option<super::super::v1::Assessment>,
+    /// The present scopes that it may serve.
+    #[prost(string, repeated, tag = "4")]
+    pub scopes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// The objects of a scope that one party has destroyed in one hour, and that can be brought back.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -16905,6 +16908,9 @@ pub struct PutKmipClientRequest {
     /// The idempotency key of this write.
     #[prost(message, optional, tag = "4")]
     pub write: ::core::option::Option<super::super::v1::WriteOptions>,
+    /// Without this, a key that was revoked fails with CONFLICT.
+    #[prost(bool, tag = "5")]
+    pub accept_revoked: bool,
 }
 /// The key is accepted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

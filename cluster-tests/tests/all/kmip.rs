@@ -29,6 +29,7 @@ fn the_listener_passes_the_cases_of_the_protocol() {
     let output = Command::new(kmip::python().unwrap())
         .args(["-m", "unittest"])
         .current_dir(kmip::folder())
+        .env_remove("PYTHONDONTWRITEBYTECODE")
         .env("KMIP_ADDRESS", client.address.to_string())
         .env("KMIP_WARD", WARD)
         .env("KMIP_DATA_DIR", stack.dir())
@@ -38,6 +39,9 @@ fn the_listener_passes_the_cases_of_the_protocol() {
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{printed}");
     assert!(!printed.contains("Ran 0 tests"), "{printed}");
+    if printed.contains("skipped=") {
+        skip("the console's page of KMIP (chromium; npm install playwright-core)");
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::error::Error;
+use common::reason::Reason;
 use net::listener::Accepted;
 use sys::log::{Line, REPEATED_LINE_PERIOD, Repeats};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -52,7 +53,12 @@ pub(super) async fn serve(shared: Arc<Shared>, accepted: Accepted) {
             connection.serve_admitted().await
         }
         Err(Failure::UnknownClient) => connection.refuse_unknown().await,
-        Err(Failure::Outage(error)) => Err(End::Outage(error)),
+        Err(Failure::Outage(error)) => {
+            if error.reason() == Reason::Denied {
+                connection.report("this listener has no grant for its scope");
+            }
+            Err(End::Outage(error))
+        }
         Err(Failure::Refused(refusal)) => Err(End::Outage(Error::invalid(refusal.message))),
     };
     connection.close(served).await;

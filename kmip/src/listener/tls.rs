@@ -5,13 +5,14 @@ use std::io;
 use std::sync::Arc;
 
 use net::tls::{PinnedCertificate, certified_key, provider};
+use rustls::PeerIncompatible::{NoCipherSuitesInCommon, NoKxGroupsInCommon};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{Acceptor, NoServerSessionStorage};
 use rustls::sign::SingleCertAndKey;
 use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, PeerIncompatible,
-    ServerConfig, SignatureScheme,
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, ServerConfig,
+    SignatureScheme,
 };
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use tokio::net::TcpStream;
@@ -72,7 +73,7 @@ pub(super) fn cause(error: &io::Error, peer: &Peer) -> Option<String> {
         format!("it has ended the handshake with the alert {alert:?}; {DISTRUST}")
     } else if *error == Error::NoCertificatesPresented {
         "it has shown no certificate; give it one with `ward kmip client add --out`".to_owned()
-    } else if *error == Error::PeerIncompatible(PeerIncompatible::NoCipherSuitesInCommon) {
+    } else if let Error::PeerIncompatible(NoCipherSuitesInCommon | NoKxGroupsInCommon) = error {
         format!("it offers no usable cipher suite; {NEEDED}")
     } else if matches!(error, Error::PeerIncompatible(_)) {
         format!("{error}; {NEEDED}")
@@ -132,5 +133,5 @@ fn read(certificate: &CertificateDer<'_>) -> Result<PinnedCertificate, Error> {
 
 const DISTRUST: &str = "it may not trust the certificate or its names: give it the output of `ward \
     kmip certificate export`";
-const NEEDED: &str = "it needs TLS 1.2 or 1.3, ECDHE, and AES-GCM or ChaCha20. If it offers only \
-    suites for RSA, run `ward kmip certificate import` with an RSA key";
+const NEEDED: &str = "it needs TLS 1.2 or 1.3, ECDHE, and AES-GCM or ChaCha20. If it has those only \
+    as ECDHE_RSA, run `ward kmip certificate import` with an RSA key; otherwise update the client";

@@ -41,7 +41,9 @@ pub(super) async fn get(
         attributes.sort_by_cached_key(position);
     }
 
-    let items = attributes.into_iter().map(|it| it.into_item(context.version));
+    let items = attributes
+        .into_iter()
+        .map(|it| it.into_item(context.version));
     Ok(std::iter::once(id_item(object.id)).chain(items).collect())
 }
 

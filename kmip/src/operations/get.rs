@@ -12,11 +12,12 @@ pub(super) async fn get(
     calls: &Calls<'_>,
     payload: Fields<'_>,
 ) -> Result<Vec<Item>, Failure> {
-    // No object is wrapped, so both values of Key Wrap Type mean the same.
+    // No object is wrapped, so both values of Key Wrap Type mean the same. None is compressed.
     let payload = payload.only(&[
         Field::UniqueIdentifier,
         Field::KeyFormatType,
         Field::KeyWrapType,
+        Field::KeyCompressionType,
     ])?;
     let format = payload.optional(Field::KeyFormatType)?;
 

@@ -1,7 +1,7 @@
 //! Re-key: a new key gets the names and attributes of an existing one, which stays readable.
 //!
-//! The new key is stored first, without anything by which a client could find it. Only when a backup
-//! has it do the names move. So a name never leads to a key that a restore would lack, or to none.
+//! The new key is stored first, without anything by which a client could find it. The names move
+//! once a backup has it. So a name never leads to a key that a restore would lack, or to none.
 
 use common::kmip::{NAME, ObjectId, ObjectKind};
 

@@ -68,7 +68,7 @@ pub(crate) fn with_remedy(principal: &Principal, denied: Denied) -> ApiError {
     if action == Action::ServeKmip {
         let message = format!(
             "ServeKmip is not allowed: no policy that names it permits this scope. An \
-             administrator grants it to an application: `ward kmip grant app:{id}`"
+             administrator grants it with `ward kmip grant app:{id}`, which --scope limits"
         );
         return ApiError::new(Reason::Denied, message);
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use common::app_host::application;
 use common::status::Status;
+use common::text::first_of;
 use common::time::{DAY_MS, date};
 use rustls_pki_types::CertificateDer;
 
@@ -12,39 +13,45 @@ use crate::api::kmip_listeners::{ListenerReport, chain_sha256};
 use crate::api::policy_refresh;
 use crate::api::request::principal_named;
 use crate::policy::{Action, Request, RequestAttributes, RequestEnvironment, Resource};
-use crate::state::{IdentityState, Role};
+use crate::state::{IdentityState, Index, Role};
 
 pub(crate) struct Listener {
     pub(crate) id: String,
     pub(crate) report: Option<ListenerReport>,
+    /// The present ones that it may serve.
+    pub(crate) scopes: Vec<String>,
     pub(crate) status: Status,
 }
 
 /// `None` if there is no client.
 pub(crate) fn status(node: &NodeContext) -> Option<Status> {
-    let (has_client, scopes) = node.replica.read(|index| {
-        let has_client = index.kmip_clients().any(|(_, it)| !it.is_revoked());
-        let scopes = index.kmip_scopes().map(|(name, _)| name.to_owned());
-        (has_client, Vec::from_iter(scopes))
-    });
-    if !has_client {
+    let has_client = |index: &Index| index.kmip_clients().any(|(_, it)| !it.is_revoked());
+    if !node.replica.read(has_client) {
         return None;
+    }
+    if let Some(sealed) = sealed(node) {
+        return Some(sealed);
     }
     if !node.leads() {
         return Some(Status::unknown("the listeners report only to a leader"));
     }
 
     let listeners = listeners(node);
-    let is_served = |scope: &&String| listeners.iter().any(|it| may_serve(node, &it.id, scope));
-    let unserved = scopes.iter().find(|scope| !is_served(scope)).map(|scope| {
-        Status::bad(
-            format!("no listener may serve the scope {scope}"),
-            "enrol one, and run `ward kmip grant`",
-        )
+    let mut unserved = node.replica.read(scope_names);
+    unserved.retain(|scope| listeners.iter().all(|it| !it.scopes.contains(scope)));
+    let unserved = (!unserved.is_empty()).then(|| {
+        let names = first_of(&unserved, SCOPES_SHOWN);
+        let remedy = "enrol one, and run `ward kmip grant`";
+        Status::bad(format!("no listener may serve {names}"), remedy)
     });
 
     let faults = certificate_fault(node).into_iter().chain(unserved);
-    Status::worst(faults.chain(listeners.into_iter().map(|it| it.status)))
+    let of_listeners = listeners.into_iter().map(|it| it.status);
+    Status::worst(
+        faults
+            .chain(of_listeners)
+            .chain(node.replica.read(full_scope)),
+    )
 }
 
 /// The hosts of all applications that have the grant.
@@ -61,12 +68,59 @@ pub(crate) fn listeners(node: &NodeContext) -> Vec<Listener> {
     ids.retain(|id| may_serve(node, id, ""));
 
     let listening_for = node.kmip.listening_for(node.replica.term());
+    let all_scopes = node.replica.read(scope_names);
     let listener = |id: String| {
         let report = node.kmip.report_of(&id);
-        let status = judge(&id, report.as_ref(), chain.as_deref(), listening_for);
-        Listener { id, report, status }
+        let mut scopes = all_scopes.clone();
+        scopes.retain(|scope| may_serve(node, &id, scope));
+
+        let is_useless = scopes.is_empty() && !all_scopes.is_empty();
+        let fault = sealed(node).or_else(|| is_useless.then(|| without_scope(&id)));
+        let reported = || judge(&id, report.as_ref(), chain.as_deref(), listening_for);
+        let status = fault.unwrap_or_else(reported);
+        Listener {
+            id,
+            report,
+            scopes,
+            status,
+        }
     };
     ids.into_iter().map(listener).collect()
+}
+
+fn scope_names(index: &Index) -> Vec<String> {
+    Vec::from_iter(index.kmip_scopes().map(|(name, _)| name.to_owned()))
+}
+
+/// A sealed leader hears no reports, which is no fault of the listeners.
+fn sealed(node: &NodeContext) -> Option<Status> {
+    let is_sealed = node.leads() && node.is_sealed();
+    is_sealed.then(|| {
+        Status::bad(
+            "the cluster is sealed, so no client gets a key",
+            "unseal it",
+        )
+    })
+}
+
+fn without_scope(id: &str) -> Status {
+    Status::bad(
+        format!("the listener {id} may serve none of the scopes"),
+        "correct the --scope of `ward kmip grant`",
+    )
+}
+
+fn full_scope(index: &Index) -> Option<Status> {
+    let is_nearly = |used: u64, limit: u64| used * 100 >= limit * FULL_PERCENT;
+    let (name, _) = index.kmip_scopes().find(|(_, scope)| {
+        is_nearly(scope.objects.into(), scope.quota.into())
+            || is_nearly(scope.bytes, scope.bytes_max())
+    })?;
+
+    Some(Status::bad(
+        format!("the scope {name} has used 90 % or more of its quota, which limits new keys"),
+        "raise that with `ward kmip quota`",
+    ))
 }
 
 fn judge(
@@ -128,4 +182,6 @@ fn certificate_fault(node: &NodeContext) -> Option<Status> {
 
 /// Listeners report every two seconds.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(15);
+const FULL_PERCENT: u64 = 90;
+const SCOPES_SHOWN: usize = 5;
 const NOTICE_MS: u64 = 30 * DAY_MS;

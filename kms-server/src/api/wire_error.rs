@@ -92,84 +92,82 @@ impl From<Status> for ApiError {
 }
 
 impl From<Refusal> for ApiError {
-    #[rustfmt::skip]
     fn from(refusal: Refusal) -> Self {
-        let reason = match refusal {
-            Refusal::AlreadyBegun | Refusal::IdExists => Reason::IdExists,
-            Refusal::NotBegun => Reason::Unavailable,
-            Refusal::NameTaken | Refusal::IdIsGroup | Refusal::GroupIsGateway
-            | Refusal::KmipNameTaken | Refusal::KmipKeyTaken => Reason::NameTaken,
-            Refusal::NameInvalid
-            | Refusal::IdempotencyReused
-            | Refusal::TooLarge
-            | Refusal::MinimumInvalid
-            | Refusal::LabelsInvalid
-            | Refusal::AliasesFull
-            | Refusal::PeriodInvalid
-            | Refusal::ImportsFull
-            | Refusal::QuotaInvalid
-            | Refusal::QuotaNotFound
-            | Refusal::QuotasFull
-            | Refusal::ApprovalsFull
-            | Refusal::EndInvalid
-            | Refusal::PolicyNotFound
-            | Refusal::RewrapNotFound
-            | Refusal::RewrapsFull
-            | Refusal::DestructionNotFound
-            | Refusal::PrimaryVersion
-            | Refusal::BackupNotFound
-            | Refusal::BackupsFull
-            | Refusal::KeyRingFull
-            | Refusal::LastAdministrator
-            | Refusal::RoutedElsewhere
-            | Refusal::IdentityUnknown | Refusal::KeyOfOtherHost
-            | Refusal::DocumentsFull
-            | Refusal::SecretVersionInUse | Refusal::SecretMetadataInvalid
-            | Refusal::SecretsFull | Refusal::SecretFull | Refusal::SecretVersionsFull
-            | Refusal::GroupFull
-            | Refusal::GroupFixed
-            | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
-            | Refusal::RevokedListed | Refusal::KmipScopeFixed | Refusal::KmipClientsFull
-            | Refusal::KmipQuotaInvalid | Refusal::KmipScopeFull | Refusal::KmipObjectInvalid
-            | Refusal::KmipObjectActive | Refusal::KmipObjectNotDestroyed
-            | Refusal::KmipScopeNotFound | Refusal::KmipClientNotFound
-            | Refusal::ArchivesFull => Reason::InvalidArgument,
-            Refusal::SecretNotFound | Refusal::SecretVersionNotFound
-            | Refusal::SecretVersionNotHidden
-            | Refusal::KmipObjectNotFound => Reason::ObjectNotFound,
-            Refusal::KmipClientRefused => {
-                let denied = Self::new(Reason::Denied, refusal.to_string());
-                return denied.with_detail(ErrorDetail::KmipClientRefused);
-            }
-            Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
-            Refusal::ApproverUnfit | Refusal::ApproverUnlisted | Refusal::TwoConsoles
-            | Refusal::LoginNameTaken => Reason::Denied,
-            Refusal::AliasNotFound => Reason::AliasNotFound,
-            Refusal::ImportInvalid => Reason::ImportInvalid,
-            Refusal::MaterialKnown => Reason::MaterialKnown,
-            Refusal::KeyNotFound | Refusal::VersionNotFound => Reason::KeyNotFound,
-            Refusal::KeyDisabled | Refusal::Destroyed => Reason::KeyDisabled,
-            Refusal::DeviceExists => Reason::DeviceExists,
-            Refusal::DeviceNotFound => Reason::DeviceNotFound,
-            Refusal::Conflict | Refusal::ContainmentPending | Refusal::EpochUnknown
-            | Refusal::LedgerParted | Refusal::ArchiveForeign => Reason::Conflict,
-            Refusal::DeviceRevoked => Reason::DeviceRevoked,
-            Refusal::GatewayNotFound => Reason::GatewayNotFound,
-            Refusal::NodeNotFound => Reason::NodeNotFound,
-            Refusal::LastNode => Reason::QuorumAtRisk,
-            Refusal::FormatNewer => Reason::VersionNewer,
-            Refusal::StaleGuard => Reason::EpochMoved,
-            Refusal::TokenInvalid | Refusal::LoginUsed
-            | Refusal::TokenForOtherKey => Reason::TokenInvalid,
-            Refusal::IdentityNotFound => Reason::Unauthenticated,
-            Refusal::KeyOfOtherOperator | Refusal::LoginUnlinked | Refusal::IdentityRevoked
-            | Refusal::GatewaySideFixed | Refusal::KeyHeldByFormer => Reason::Denied,
-            Refusal::RecordUnfit => {
-                tracing::error!("a sealed record was refused because of an error in this program");
-                Reason::Internal
-            }
-        };
-        Self::new(reason, refusal.to_string())
+        let error = Self::new(reason_of(refusal), refusal.to_string());
+        if refusal == Refusal::KmipClientRefused {
+            return error.with_detail(ErrorDetail::KmipClientRefused);
+        }
+        error
+    }
+}
+
+#[rustfmt::skip]
+fn reason_of(refusal: Refusal) -> Reason {
+    match refusal {
+        Refusal::AlreadyBegun | Refusal::IdExists => Reason::IdExists,
+        Refusal::NotBegun => Reason::Unavailable,
+        Refusal::NameTaken | Refusal::IdIsGroup | Refusal::GroupIsGateway
+        | Refusal::KmipNameTaken | Refusal::KmipKeyTaken => Reason::NameTaken,
+        Refusal::NameInvalid
+        | Refusal::IdempotencyReused
+        | Refusal::TooLarge
+        | Refusal::MinimumInvalid
+        | Refusal::LabelsInvalid
+        | Refusal::AliasesFull
+        | Refusal::PeriodInvalid
+        | Refusal::ImportsFull
+        | Refusal::QuotaInvalid | Refusal::QuotaNotFound | Refusal::QuotasFull
+        | Refusal::ApprovalsFull
+        | Refusal::EndInvalid
+        | Refusal::PolicyNotFound
+        | Refusal::RewrapNotFound | Refusal::RewrapsFull
+        | Refusal::DestructionNotFound
+        | Refusal::PrimaryVersion
+        | Refusal::BackupNotFound | Refusal::BackupsFull
+        | Refusal::KeyRingFull
+        | Refusal::LastAdministrator
+        | Refusal::RoutedElsewhere
+        | Refusal::IdentityUnknown | Refusal::KeyOfOtherHost
+        | Refusal::DocumentsFull
+        | Refusal::SecretVersionInUse | Refusal::SecretMetadataInvalid
+        | Refusal::SecretsFull | Refusal::SecretFull | Refusal::SecretVersionsFull
+        | Refusal::GroupFull | Refusal::GroupFixed
+        | Refusal::CoreInGroup | Refusal::PeopleFull | Refusal::RolesFromGroups
+        | Refusal::RevokedListed | Refusal::KmipScopeFixed | Refusal::KmipClientsFull
+        | Refusal::KmipQuotaInvalid | Refusal::KmipScopeFull | Refusal::KmipObjectInvalid
+        | Refusal::KmipObjectActive | Refusal::KmipObjectNotDestroyed
+        | Refusal::KmipScopeNotFound | Refusal::KmipClientNotFound
+        | Refusal::ArchivesFull => Reason::InvalidArgument,
+        Refusal::SecretNotFound | Refusal::SecretVersionNotFound
+        | Refusal::SecretVersionNotHidden
+        | Refusal::KmipObjectNotFound => Reason::ObjectNotFound,
+        Refusal::ApprovalNotFound => Reason::ApprovalNotFound,
+        Refusal::ApproverUnfit | Refusal::ApproverUnlisted | Refusal::TwoConsoles
+        | Refusal::LoginNameTaken | Refusal::KmipClientRefused => Reason::Denied,
+        Refusal::AliasNotFound => Reason::AliasNotFound,
+        Refusal::ImportInvalid => Reason::ImportInvalid,
+        Refusal::MaterialKnown => Reason::MaterialKnown,
+        Refusal::KeyNotFound | Refusal::VersionNotFound => Reason::KeyNotFound,
+        Refusal::KeyDisabled | Refusal::Destroyed => Reason::KeyDisabled,
+        Refusal::DeviceExists => Reason::DeviceExists,
+        Refusal::DeviceNotFound => Reason::DeviceNotFound,
+        Refusal::Conflict | Refusal::ContainmentPending | Refusal::EpochUnknown
+        | Refusal::LedgerParted | Refusal::ArchiveForeign => Reason::Conflict,
+        Refusal::DeviceRevoked => Reason::DeviceRevoked,
+        Refusal::GatewayNotFound => Reason::GatewayNotFound,
+        Refusal::NodeNotFound => Reason::NodeNotFound,
+        Refusal::LastNode => Reason::QuorumAtRisk,
+        Refusal::FormatNewer => Reason::VersionNewer,
+        Refusal::StaleGuard => Reason::EpochMoved,
+        Refusal::TokenInvalid | Refusal::LoginUsed
+        | Refusal::TokenForOtherKey => Reason::TokenInvalid,
+        Refusal::IdentityNotFound => Reason::Unauthenticated,
+        Refusal::KeyOfOtherOperator | Refusal::LoginUnlinked | Refusal::IdentityRevoked
+        | Refusal::GatewaySideFixed | Refusal::KeyHeldByFormer => Reason::Denied,
+        Refusal::RecordUnfit => {
+            tracing::error!("a sealed record was refused because of an error in this program");
+            Reason::Internal
+        }
     }
 }
 

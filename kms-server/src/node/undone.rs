@@ -7,7 +7,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -54,6 +54,13 @@ pub struct ReadLog {
     pub problem: Option<String>,
 }
 
+impl UndoneChange {
+    #[must_use]
+    pub fn is_kmip_creation(&self) -> bool {
+        self.action == "CreateKmipObject"
+    }
+}
+
 impl Undone {
     /// Reads the copies next to a backup, and the logs in `others`: data directories of former
     /// nodes, backup targets, or folders with audit files. The restore returns `fork_indexes`.
@@ -91,6 +98,12 @@ impl Undone {
         // A node's disk and its copy have the same records.
         undone.changes.sort();
         undone.changes.dedup();
+
+        // A listener repeats a creation until a backup has it.
+        let mut objects = HashSet::new();
+        undone
+            .changes
+            .retain(|it| !it.is_kmip_creation() || objects.insert(it.resource.clone()));
         undone
     }
 }

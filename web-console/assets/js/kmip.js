@@ -46,10 +46,7 @@ export function kmipPage(parameters, refresh) {
   /** @type {RestrictedRead<KmipData>} */
   const read = new RestrictedRead("kmip", AUDITED_AGE_MS);
   search.addEventListener("change", () => change({ search: search.value || null }));
-  onAction(element, {
-    page: (offset) => change({ offset }),
-    scope: (scope) => change({ scope }),
-  });
+  onAction(element, { page: (offset) => change({ offset }), scope: (scope) => change({ scope }) });
 
   return {
     title: "KMIP",

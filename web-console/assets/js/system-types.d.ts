@@ -8,7 +8,16 @@ interface SystemItem {
 }
 
 type SystemSection =
-  "nodes" | "gateways" | "routes" | "network" | "disks" | "backups" | "seals" | "kmip" | "siem" | "versions";
+  | "nodes"
+  | "gateways"
+  | "routes"
+  | "network"
+  | "disks"
+  | "backups"
+  | "seals"
+  | "kmip"
+  | "siem"
+  | "versions";
 
 interface SystemData extends Record<SystemSection, SystemItem[]> {
   status: Status;

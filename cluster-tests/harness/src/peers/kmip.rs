@@ -1,6 +1,6 @@
 //! Clients of KMIP that nobody here wrote, run by the scripts in `cluster-tests/kmip`.
 
-use std::io::{BufRead, BufReader, Lines};
+use std::io::{BufRead, BufReader, Lines, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
@@ -51,6 +51,8 @@ impl KmipClient {
         command.arg(self.address.to_string()).arg(&self.folder);
         command.args(line.split_whitespace());
         command.envs(self.environment.iter().cloned());
+        // Compiling PyKMIP takes seconds.
+        command.env_remove("PYTHONDONTWRITEBYTECODE");
 
         let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         let mut child = child.expect("Python can be started");
@@ -60,6 +62,17 @@ impl KmipClient {
 }
 
 impl Results {
+    /// Sends a line to `storage_array.py`, which was started without a command.
+    ///
+    /// # Panics
+    /// When it has ended.
+    pub fn request(&mut self, line: &str) -> Vec<Value> {
+        let input = self.child.stdin.as_mut().expect("a pipe");
+        writeln!(input, "{line}").expect("the script runs");
+
+        self.take_while(|result| !result.is_null()).collect()
+    }
+
     /// Ends its input, and returns the results that were not read yet.
     ///
     /// # Panics
@@ -92,7 +105,8 @@ impl Drop for Results {
 
 /// A Python that has PyKMIP.
 pub fn python() -> Option<PathBuf> {
-    python_with("kmip.core.enums")
+    // Importing it would take seconds.
+    python_with("importlib.metadata as packages; packages.version('PyKMIP')")
 }
 
 /// That of the scripts.

@@ -25,17 +25,17 @@ pub(super) struct Group {
 impl DestroyedObjects {
     #[must_use]
     pub fn new(described: DescribeKmipResponse) -> Self {
-        let groups = described.destructions.into_iter().map(|it| Group {
+        let groups = described.destructions.into_iter().map(|group| Group {
             row: Row {
-                id: format!("kmip:{}", it.scope),
+                id: format!("kmip:{}", group.scope),
                 state: State::Unknown,
                 ..Row::default()
             },
-            scope: it.scope,
-            by: it.by,
-            hour: date_and_minute(it.hour_ms),
-            hour_ms: it.hour_ms,
-            count: it.count,
+            scope: group.scope,
+            by: group.by,
+            hour: date_and_minute(group.hour_ms),
+            hour_ms: group.hour_ms,
+            count: group.count,
         });
 
         Self {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use common::reason::Reason;
 use envelope::secret::SecretBytes;
-use net::tls::certified_key;
+use net::tls::{PinnedCertificate, certified_key};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use ward_proto::admin::v1::{SetKmipCertificateRequest, SetKmipCertificateResponse};
 
@@ -79,6 +79,13 @@ impl Source {
                 "the key is not that of the first certificate, or is none of RSA from 2 048 bits, \
                  P-256, P-384 and Ed25519",
             ));
+        }
+
+        let own = PinnedCertificate::read(&request.chain[0][..].into());
+        if own.is_some_and(|own| !own.is_for_servers) {
+            let message = "clients would refuse this certificate; get one whose extended key usage \
+                           has serverAuth";
+            return Err(ApiError::invalid(message));
         }
         Ok(Self::Imported { chain, key })
     }

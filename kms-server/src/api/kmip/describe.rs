@@ -33,6 +33,7 @@ pub(crate) async fn describe(
             id: listener.id,
             address: address.map(|it| it.to_string()).unwrap_or_default(),
             status: Some(listener.status.into()),
+            scopes: listener.scopes,
         }
     });
 
@@ -40,11 +41,20 @@ pub(crate) async fn describe(
     let has_more_destructions = destructions.len() > DESTRUCTIONS_MAX;
     destructions.truncate(DESTRUCTIONS_MAX);
 
+    // A refusal ends with the addition of its key.
+    let client_keys = node.replica.read(client_keys);
+    let mut refusals = node.kmip.refusals();
+    refusals.retain(|refusal| {
+        let refused_ms = call.now_ms().saturating_sub(refusal.age_ms);
+        let mut added = client_keys.iter().filter(|it| it.added_ms > refused_ms);
+        !added.any(|it| it.key_sha256 == refusal.key_sha256 && !it.revoked)
+    });
+
     let certificate = node.replica.read(|it| it.kmip_certificate().cloned());
     Ok(DescribeKmipResponse {
         scopes: node.replica.read(scopes),
-        client_keys: node.replica.read(client_keys),
-        refusals: node.kmip.refusals(),
+        client_keys,
+        refusals,
         listeners: listeners.collect(),
         issued: certificate.as_ref().is_some_and(KmipCertificate::is_issued),
         chain: Vec::from_iter(

@@ -1,6 +1,7 @@
 //! PutKmipClient, RevokeKmipClient and SetKmipQuota.
 
 use common::kmip::check_id;
+use common::reason::Reason;
 use ward_proto::admin::v1::{
     PutKmipClientRequest, PutKmipClientResponse, RevokeKmipClientRequest, RevokeKmipClientResponse,
     SetKmipQuotaRequest, SetKmipQuotaResponse,
@@ -14,8 +15,8 @@ use crate::api::request::{RequestContext, finish_revocation};
 use crate::api::{backup_guard, convert};
 use crate::audit::AuditRecord;
 use crate::policy::{Action, RequestAttributes};
-use crate::state::Role;
 use crate::state::commands::{Command, PutKmipClient, RevokeKmipClient, SetKmipQuota};
+use crate::state::{Index, Role, SpkiHash};
 
 pub(crate) async fn put_client(
     call: &RequestContext,
@@ -40,10 +41,28 @@ pub(crate) async fn put_client(
     ));
     let command = || {
         call.node.replica.read(|index| put.check(index))?;
+        if !request.accept_revoked {
+            call.node
+                .replica
+                .read(|index| check_never_revoked(index, &put.spki_sha256))?;
+        }
         Ok(Command::PutKmipClient(put.clone()))
     };
     let applied = configure(call, &intent, record, command).await?;
     Ok(PutKmipClientResponse { applied })
+}
+
+/// A thief may have it.
+fn check_never_revoked(index: &Index, key: &SpkiHash) -> Result<(), ApiError> {
+    let mut keys = index.kmip_clients().flat_map(|(_, client)| &client.keys);
+    let was_revoked = keys.any(|it| it.spki_sha256 == *key && it.is_revoked);
+    if !was_revoked || index.kmip_client_of(key).is_ok() {
+        return Ok(());
+    }
+
+    let message = "this key was revoked. Give the client a new one, with --out in another folder; \
+                   or, if nobody else can have this one, add --accept-revoked";
+    Err(ApiError::new(Reason::Conflict, message))
 }
 
 pub(crate) async fn revoke_client(

@@ -66,7 +66,7 @@ fn of_operator(method: &str) -> Option<Vec<u8>> {
             name: "array".into(),
             scope: "disks".into(),
             key_sha256: KEY.into(),
-            write: None,
+            ..Default::default()
         }
         .encode_to_vec(),
         "RevokeKmipClient" => admin::RevokeKmipClientRequest {

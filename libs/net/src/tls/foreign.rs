@@ -29,6 +29,10 @@ pub struct PinnedCertificate {
     pub subject: String,
     /// Whether it is that of an authority.
     pub is_authority: bool,
+    /// Whether it names itself as its issuer, as a root does.
+    pub is_self_issued: bool,
+    /// Whether its extended key usage, if it has one, permits a TLS server.
+    pub is_for_servers: bool,
     /// Its first and last second since 1970.
     validity_s: (i64, i64),
     key_info: SubjectPublicKeyInfoDer<'static>,
@@ -48,6 +52,8 @@ impl PinnedCertificate {
         let validity = parsed.validity();
         let (_, sequence) = Sequence::from_der(info.raw).ok()?;
         let (_, algorithm) = Sequence::from_der(&sequence.content).ok()?;
+        let usage = parsed.extended_key_usage().ok().flatten();
+
         Some(Self {
             der: der.clone().into_owned(),
             rsa_bits: match info.parsed() {
@@ -58,6 +64,8 @@ impl PinnedCertificate {
             host_names: host_names(&parsed),
             subject: parsed.subject().to_string(),
             is_authority: parsed.is_ca(),
+            is_self_issued: parsed.subject() == parsed.issuer(),
+            is_for_servers: usage.is_none_or(|it| it.value.server_auth || it.value.any),
             validity_s: (
                 validity.not_before.timestamp(),
                 validity.not_after.timestamp(),

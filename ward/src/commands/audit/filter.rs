@@ -16,7 +16,8 @@ pub(super) struct FilterArguments {
     /// Only records about this device, its key, routes and secrets.
     #[arg(long, value_name = "ID")]
     device: Option<DeviceName>,
-    /// Only what this person or identity did: alice, operator:alice, or the account of a login.
+    /// Only what this person or identity did: alice, operator:alice, the account of a login, or
+    /// client:NAME for KMIP.
     #[arg(long, value_name = "WHO")]
     by: Option<String>,
     /// Only this action, in any case, such as ContainDevice; may be repeated.
@@ -85,6 +86,7 @@ impl Filter {
         let id = typed.split_once(':').map_or(typed.as_str(), |(_, id)| id);
         // An application stands for all its hosts, and `app:ID@default` for the unnamed one.
         let host = typed.starts_with("app:").then(|| app_host::full_id(&typed));
+        let client = kmip_client(&typed, field("order"));
         let people = [
             &typed,
             id,
@@ -94,6 +96,7 @@ impl Filter {
             without_hash(id),
             field("subject"),
             field("account"),
+            client.as_deref().unwrap_or(id),
         ];
         note(&mut self.actions, action);
         people.iter().for_each(|name| note(&mut self.people, name));
@@ -151,6 +154,12 @@ impl Filter {
         }
         hints
     }
+}
+
+/// `client:NAME`, if a KMIP listener has called for one.
+fn kmip_client(caller: &str, order: &str) -> Option<String> {
+    let (name, _) = order.strip_prefix("client=")?.split_once(' ')?;
+    caller.starts_with("app:").then(|| format!("client:{name}"))
 }
 
 /// `erin` of `erin.7eacb0a0`, the id that a login gives.

@@ -31,6 +31,10 @@ pub(super) fn text(undone: &Undone, lines_max: usize) -> String {
                  --force. If not, enrol again whatever is refused with CERTIFICATE_FOREIGN, and \
                  rotate again.\n";
     }
+    if undone.changes.iter().any(UndoneChange::is_kmip_creation) {
+        text += "KMIP objects are lost, and cannot be made again. A client has got one only if a \
+                 later backup had it. If there is such a backup, restore that instead.\n";
+    }
     text.extend(undone.logs.iter().map(log_line));
     text + "What no log has is unknown: ask the operators for releases, routes and revoked people. \
             Once a gateway has reached the new node, `ward gateway status` there lists what the \

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use kms_client::Client;
-use kms_client::kmip::{SetKmipCertificateRequest, call};
+use kms_client::kmip::{DescribeKmipResponse, SetKmipCertificateRequest, call};
 use net::identity::certificates_pem;
 use net::tls::{PinnedCertificate, pem_file};
 use rustls_pki_types::{CertificateDer, UnixTime};
@@ -12,7 +12,7 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 use super::status::{CertificateView, describe};
 use crate::error::{Failure, Reason};
 use crate::out_file::OutArguments;
-use crate::output::{Format, print};
+use crate::output::{Format, print, print_note};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CertificateVerb {
@@ -66,15 +66,30 @@ pub(super) async fn run(
     };
     call(client, request).await?;
 
-    let stored = CertificateView::of(&describe(client).await?);
+    let described = describe(client).await?;
+    warn_without_root(&described);
+    let stored = CertificateView::of(&described);
     print(format, &stored.ok_or_else(no_certificate)?)
 }
 
 /// The last certificate of the listeners' chain, in PEM.
 pub(super) async fn trusted(client: &Client) -> Result<String, Failure> {
     let described = describe(client).await?;
+    warn_without_root(&described);
     let last = described.chain.last().ok_or_else(no_certificate)?;
     Ok(certificates_pem(&[CertificateDer::from(&last[..])]))
+}
+
+fn warn_without_root(described: &DescribeKmipResponse) {
+    let last = described.chain.last();
+    let last = last.and_then(|last| PinnedCertificate::read(&last[..].into()));
+
+    if last.is_some_and(|last| !last.is_self_issued) {
+        print_note(format_args!(
+            "warning: the imported chain lacks its root, so `ward kmip certificate export` and \
+             ca.pem lack it too. Give clients the root's certificate, or import the chain with it"
+        ));
+    }
 }
 
 /// Clients would refuse a chain that is not valid now, and lose their keys with it.

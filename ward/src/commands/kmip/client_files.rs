@@ -39,12 +39,14 @@ pub(super) async fn prepare(client: &Client, name: &str, dir: &Path) -> Result<P
         }
     }
     write(AUTHORITY, &authority)?;
+    Ok(certificate)
+}
 
+pub(super) fn print_use(dir: &Path) {
     print_note(format_args!(
         "Give the client {CERTIFICATE} and {KEY} from {}, and let it trust {AUTHORITY}.",
         dir.display()
     ));
-    Ok(certificate)
 }
 
 /// In PEM.

@@ -11,7 +11,7 @@ use net::tls::{PinnedCertificate, pem_file};
 use serde::Serialize;
 
 use super::client_files;
-use super::status::describe;
+use super::status::{SCOPES_SHOWN, describe};
 use crate::confirm::confirm_by_name;
 use crate::error::{Failure, Reason};
 use crate::output::{Format, Output, print, print_note};
@@ -46,6 +46,9 @@ pub(crate) struct AddArguments {
     /// Make a key and a certificate for it, in this folder.
     #[arg(long, value_name = "DIR", group = "key")]
     out: Option<PathBuf>,
+    /// Accept a key again that was revoked.
+    #[arg(long)]
+    accept_revoked: bool,
 }
 
 #[derive(Args, Debug)]
@@ -89,16 +92,26 @@ async fn add(client: &Client, arguments: AddArguments) -> Result<String, Failure
         name: name.clone(),
         scope: scope.clone(),
         key_sha256: key_sha256.to_vec().into(),
+        accept_revoked: arguments.accept_revoked,
         write: None,
     };
     call(client, request).await?;
+
+    let mut accepted = before.client_keys.iter().filter(|it| !it.revoked);
+    if accepted.any(|it| it.key_sha256 == key_sha256[..]) {
+        print_note(format_args!(
+            "warning: {name} had this key already, and has got no new one"
+        ));
+    } else if let Some(dir) = &arguments.out {
+        client_files::print_use(dir);
+    }
 
     // A replaced controller in a mistyped scope would find none of its keys.
     let scopes = Vec::from_iter(before.scopes.iter().map(|it| it.name.as_str()));
     if !scopes.is_empty() && !scopes.contains(&scope.as_str()) {
         print_note(format_args!(
-            "warning: the scope {scope} is new and empty. If {name} needs keys of {}, revoke it and \
-             add it there before it connects.",
+            "warning: the scope {scope} is new and empty. If {name} needs keys of {}, revoke it, \
+             and add it there with --accept-revoked before it connects.",
             first_of(&scopes, SCOPES_SHOWN)
         ));
     }
@@ -110,7 +123,8 @@ async fn revoke(client: &Client, arguments: RevokeArguments) -> Result<String, F
     check_id(&name)?;
     if !arguments.yes {
         let effect = "Unless it has another key, it gets no keys after this, and cannot read its \
-                      data after its next restart. `ward kmip client add` accepts it again.";
+                      data after its next restart. `ward kmip client add --accept-revoked` undoes \
+                      that.";
         confirm_by_name("revoke", &name, effect)?;
     }
 
@@ -252,5 +266,4 @@ impl RefusedView {
     }
 }
 
-const SCOPES_SHOWN: usize = 5;
 const RSA_BITS_MIN: usize = 2_048;

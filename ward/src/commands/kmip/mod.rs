@@ -22,7 +22,7 @@ use crate::arguments::GlobalOptions;
 use crate::client::{call_kms, client};
 use crate::error::{Failure, Reason};
 use crate::grant::{Grant, GrantDuration, application};
-use crate::output::print;
+use crate::output::{print, print_note};
 use crate::serve_arguments::ServeOrManage;
 
 #[derive(Debug, Subcommand)]
@@ -125,5 +125,30 @@ async fn grant(
 
     let grant = Grant::for_kmip(id, application(client, id).await?, &arguments.scope);
     let policy = grant.put(global, client, &GrantDuration::PERMANENT).await?;
+    if !arguments.scope.is_empty() {
+        warn_of_scopes(client, &arguments.scope, &policy.id).await?;
+    }
     print(global.format(), &status::Granted { policy: policy.id })
+}
+
+async fn warn_of_scopes(client: &Client, scopes: &[String], policy: &str) -> Result<(), Failure> {
+    let present = status::describe(client).await?.scopes;
+    for scope in scopes {
+        if present.iter().all(|it| it.name != *scope) {
+            print_note(format_args!("warning: there is no scope {scope} yet"));
+        }
+    }
+
+    // The ids of one application's grants differ only in their last part.
+    let holder = |id: &str| id.rsplit_once('-').map(|(holder, _)| holder.to_owned());
+    for other in client.list_policies().await? {
+        if other.id != policy && holder(&other.id) == holder(policy) {
+            print_note(format_args!(
+                "warning: grants add up, and this application has another. To end that one, run \
+                 `ward policy remove {}`",
+                other.id
+            ));
+        }
+    }
+    Ok(())
 }

@@ -1,7 +1,7 @@
 //! `ward kmip status`.
 
 use common::status::Status;
-use common::text::grouped;
+use common::text::{first_of, grouped};
 use common::time::date;
 use kms_client::Client;
 use kms_client::kmip::{DescribeKmipRequest, DescribeKmipResponse, call};
@@ -23,16 +23,20 @@ pub(super) async fn show(client: &Client, format: Format) -> Result<(), Failure>
     let described = describe(client).await?;
     let certificate = CertificateView::of(&described);
 
-    let listeners = described.listeners.into_iter().map(|it| ListenerView {
-        id: it.id,
-        address: it.address,
-        status: it.status.unwrap_or_default().into(),
-    });
-    let scopes = described.scopes.into_iter().map(|it| ScopeView {
-        name: it.name,
-        live: it.live,
-        destroyed: it.destroyed,
-        quota: it.quota,
+    let listeners = described
+        .listeners
+        .into_iter()
+        .map(|listener| ListenerView {
+            id: listener.id,
+            address: listener.address,
+            scopes: listener.scopes,
+            status: listener.status.unwrap_or_default().into(),
+        });
+    let scopes = described.scopes.into_iter().map(|scope| ScopeView {
+        name: scope.name,
+        live: scope.live,
+        destroyed: scope.destroyed,
+        quota: scope.quota,
     });
     let view = StatusView {
         status: described.status.map(Status::from),
@@ -63,6 +67,7 @@ pub(super) struct CertificateView {
 struct ListenerView {
     id: String,
     address: String,
+    scopes: Vec<String>,
     status: Status,
 }
 
@@ -118,9 +123,15 @@ impl Output for StatusView {
         };
 
         if !self.listeners.is_empty() {
-            let mut table = Table::new(&["LISTENER", "ADDRESS", "STATE"]);
+            let mut table = Table::new(&["LISTENER", "ADDRESS", "SCOPES", "STATE"]);
             for it in &self.listeners {
-                table.row([it.id.clone(), it.address.clone(), it.status.to_string()]);
+                let scopes = first_of(&it.scopes, SCOPES_SHOWN);
+                table.row([
+                    it.id.clone(),
+                    it.address.clone(),
+                    scopes,
+                    it.status.to_string(),
+                ]);
             }
             text += &format!("\n{}", table.text());
         }
@@ -142,3 +153,5 @@ impl Output for Granted {
         format!("{}\n", self.policy)
     }
 }
+
+pub(super) const SCOPES_SHOWN: usize = 5;

@@ -1,13 +1,14 @@
 //! `ward seal` and `ward unseal` without arguments: stops and resumes all use of keys.
 
 use kms_client::Client;
+use kms_client::kmip::{DescribeKmipRequest, call};
 use serde::Serialize;
 
 use crate::arguments::GlobalOptions;
 use crate::confirm::confirm_seal;
 use crate::cut_off::CutOff;
 use crate::error::Failure;
-use crate::output::{Output, print};
+use crate::output::{Output, print, print_note};
 
 /// Seals the cluster. At a terminal it asks, since every other noun alone only lists its commands.
 pub(super) async fn seal(
@@ -23,7 +24,16 @@ pub(super) async fn seal(
         sealed_by_hand: true,
         cut_off: Some(CutOff::new(client.seal_cluster_with_paths().await?)),
     };
-    print(global.format(), &view)
+    print(global.format(), &view)?;
+
+    // Older nodes lack this call, and a policy may deny it.
+    let kmip = call(client, DescribeKmipRequest {}).await;
+    if kmip.is_ok_and(|kmip| kmip.status.is_some()) {
+        print_note(format_args!(
+            "warning: KMIP clients get no key now, so storage that restarts cannot open its disks"
+        ));
+    }
+    Ok(())
 }
 
 pub(super) async fn unseal(global: &GlobalOptions, client: &Client) -> Result<(), Failure> {

@@ -153,11 +153,15 @@ fn every_change_has_a_rule_or_is_left_to_one_person() {
     let left = "CreateKey RotateKey EnableKey EnableKeyVersion SetKeyMinimum SetKeyRotation \
                 GetImportParameters StartRewrap CancelRewrap UnsealCluster EnrollDevice \
                 UpdateDevice RetireDevice ReleaseDevice SetOfflineAllowance PutRoutes \
-                SetArchiveFormat SetDefaultAllowance";
+                SetArchiveFormat SetDefaultAllowance UndeleteKmipObjects";
     // The last three follow the rule for DeleteBackup, which rules of earlier releases have too.
     let built_in = "OrderPlain RedirectService ReleaseHold DeclareArchiveLost ApplyRetention";
+    // These follow the rules for CreateJoinToken and DeleteBackup, for the same reason.
+    let of_kmip = "ConfigureKmip DeleteKmipObjects";
     for action in Action::ALL.iter().filter(|action| action.is_change()) {
-        let mut listed = left.split(' ').chain(built_in.split(' '));
+        let mut listed = [left, built_in, of_kmip]
+            .into_iter()
+            .flat_map(|it| it.split(' '));
         let has_rule = RULES.contains(&format!("::\"{action}\""));
         assert_ne!(has_rule, listed.any(|it| it == action.name()), "{action}");
     }

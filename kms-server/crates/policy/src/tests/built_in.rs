@@ -54,6 +54,7 @@ fn an_operator_has_the_permissions_of_operators() {
                     | Action::ReportEvents
                     | Action::ReviewAccess
                     | Action::ReadSecret
+                    | Action::ServeKmip
                     // Not alone.
                     | Action::RedirectService
                     | Action::OrderPlain

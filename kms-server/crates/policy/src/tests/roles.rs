@@ -17,7 +17,7 @@ const DEVICES: &str = "EnrollDevice UpdateDevice RetireDevice SetOfflineAllowanc
 
 const INCIDENTS: &str = "ContainDevice ReleaseDevice RevokeDevice RevokeGateway RevokeIdentity \
     DisableKey DisableKeyVersion RotateKey CancelDestruction SealCluster EndPlain ApproveRequest \
-    RejectRequest ImportObservations PutSecret SetHold";
+    RejectRequest ImportObservations PutSecret SetHold RevokeKmipClient UndeleteKmipObjects";
 
 fn person(roles: &[OperatorRole]) -> Principal {
     principal(

@@ -16,7 +16,8 @@ use crate::scenario::sequences::world::may_be_stored;
 impl World {
     /// The results of `storage_array.py`; none before there is an array.
     pub(crate) fn array_request(&self, line: &str) -> Vec<Value> {
-        self.array.iter().flat_map(|it| it.request(line)).collect()
+        let results = self.array.as_ref().map(|it| it.borrow_mut().request(line));
+        results.unwrap_or_default()
     }
 
     pub(crate) fn kmip_objects(&self) -> Value {
@@ -78,7 +79,7 @@ impl World {
 
         let mut array = KmipClient::new(address, folder.into()).expect("PyKMIP");
         array.environment = self.clock.environment();
-        self.array = Some(array);
+        self.array = Some(array.start("storage_array.py", "").into());
         issued
     }
 

@@ -12,6 +12,7 @@ mod kmip;
 mod practice;
 mod volumes;
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -25,7 +26,7 @@ use super::layout::{CORES, Process};
 use super::model::{Answer, Model};
 use crate::cluster::clock::Clock;
 use crate::peers::hl7::AckServer;
-use crate::peers::kmip::KmipClient;
+use crate::peers::kmip::Results;
 use crate::process::service::{Running, Service};
 use crate::process::tool::{Tool, path_text};
 use crate::process::wait;
@@ -41,7 +42,7 @@ pub(super) struct World {
     is_connected: bool,
     pub(super) agent: Agent,
     /// From the step `add-array` on.
-    array: Option<KmipClient>,
+    array: Option<RefCell<Results>>,
     server: AckServer,
     /// Where a device connects to reach a core.
     listeners: BTreeMap<(&'static str, Process), SocketAddr>,
