@@ -83,7 +83,7 @@ class Fire:
         as_listener = f"nsenter --mount --target {pid} setpriv --reuid ward --regid ward --clear-groups"
         search = f"{as_listener} find /var/lib/ward /etc/ward -readable -type f 2> /dev/null || true"
         found = {Path(it).parts[4] for it in self._site.hosts["kms-1"].shell(search).split()}
-        require(found == {"kmip", "array"}, "a listener sees no file of another service")
+        require(found == {"kmip", "array"}, f"a listener sees only {sorted(found)}")
 
     def _harden(self) -> None:
         for name in ("alice", "bob", "carol"):
