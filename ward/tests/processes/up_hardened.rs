@@ -189,7 +189,10 @@ fn commands_with_several_steps_are_completed(stack: &Stack) {
     approve(stack);
     run(stack, "alice", edit);
 
-    let add = format!("kmip client add array --scope disks --fingerprint {:064}", 7);
+    let add = format!(
+        "kmip client add array --scope disks --fingerprint {:064}",
+        7
+    );
     run_approved(stack, &add);
     run(stack, "alice", "kmip client revoke array --yes");
 

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use collector_api::fact;
+use common::time::HOUR_MS;
 use findings::host::scanned::{DeclaredAddress, Owner, ScannedHost};
 use inventory::{Declared, history_start_ms};
 use kms_client::model::DeviceState;
@@ -110,14 +111,14 @@ impl<'a> Holders<'a> {
         }
     }
 
-    /// Whether its device is known for the time of the scan itself. Otherwise DHCP may have given
-    /// the address to another one meanwhile.
+    /// Whether its device is known for the time of the scan. Otherwise DHCP may have given the
+    /// address to another one since the device was seen there.
     pub(super) fn is_certain(&self, host: &ScannedHost) -> bool {
         let id = host.owner.as_ref().map_or("", |owner| &owner.id);
         let mut periods = self.periods.get(&host.address).into_iter().flatten();
 
         self.with_mac(host).contains(id)
-            || periods.any(|it| it.device_id == id && it.contains(host.scanned_ms))
+            || periods.any(|it| it.device_id == id && it.is_certain_at(host.scanned_ms))
     }
 
     /// The devices that have one of its MAC addresses.
@@ -266,6 +267,11 @@ impl<'a> Period<'a> {
             && !self.gaps.iter().any(|gap| gap.contains(&time_ms))
     }
 
+    fn is_certain_at(&self, time_ms: u64) -> bool {
+        let is_just_ended = self.is_just_before(time_ms) && time_ms - self.until_ms <= CERTAIN_MS;
+        self.contains(time_ms) || self.is_soon_after(time_ms) || is_just_ended
+    }
+
     fn is_soon_after(&self, time_ms: u64) -> bool {
         (self.since_ms.saturating_sub(self.lead_ms)..self.since_ms).contains(&time_ms)
     }
@@ -274,6 +280,9 @@ impl<'a> Period<'a> {
         (self.until_ms..self.until_ms.saturating_add(self.trail_ms)).contains(&time_ms)
     }
 }
+
+/// DHCP seldom gives an address to another host sooner.
+const CERTAIN_MS: u64 = HOUR_MS;
 
 const NO_DEVICE: &str = "no device has its IP or MAC address";
 const ANOTHER_TIME: &str = "a device had its address, but not at the time of the scan: declare the device's MAC address, \

@@ -118,8 +118,8 @@ impl Gap {
             Self::Undated => "the report has no time",
             Self::Future => "the report's time is in the future",
             Self::Identity => {
-                "the host may be another one: it has no MAC address, and the device was seen at its \
-                 address only before or after the scan"
+                "the host may be another one: it has no MAC address, and the device was last seen \
+                 at its address over an hour before"
             }
             Self::Report => "the report does not show what the scan has looked for",
             Self::NotReached => "no port of the host has answered",
