@@ -20,6 +20,7 @@ from typing import Any
 from kmip.core import enums
 from kmip.core.enums import Operation, Tags, Types
 
+from payloads import identifiers
 from wire import Connection, Item, decode
 
 NOW = "$NOW"
@@ -72,7 +73,8 @@ class Player:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._chosen: dict[Any, Any] = {}
-        self._registered: set[bytes] = set()
+        self._created: set[str] = set()
+        self._is_of_created = False
 
     def play(self, file: Path) -> list[str]:
         """Returns the differences of the first response that has any."""
@@ -88,8 +90,6 @@ class Player:
     def _filled(self, item: Item) -> Item:
         if item.kind == Types.STRUCTURE:
             return item._replace(value=[self._filled(child) for child in item.value])
-        if item.tag == Tags.KEY_MATERIAL:
-            self._registered.add(item.value)
         value = int(time.time()) if item.value == NOW else self._chosen.get(item.value, item.value)
         return item._replace(value=value)
 
@@ -105,9 +105,17 @@ class Player:
                 yield f"{operation.name} is refused: {got.at(Tags.RESULT_MESSAGE).value}"
                 continue
 
+            self._note_object(operation, got)
             if is_unordered(operation, asked):
                 got = in_order_of(wanted, got)
             yield from (f"{operation.name}: {it}" for it in self._compare(wanted, got))
+
+    def _note_object(self, operation: Operation, answer: Item) -> None:
+        """Only the value of a key that the server has made may differ from the case's."""
+        ids = {uid for it in answer.all(Tags.RESPONSE_PAYLOAD) for uid in identifiers(it)}
+        if operation == Operation.CREATE:
+            self._created |= ids
+        self._is_of_created = bool(ids & self._created)
 
     def _compare(self, expected: Item, actual: Item) -> Iterator[str]:
         if (expected.tag, expected.kind) != (actual.tag, actual.kind):
@@ -134,11 +142,8 @@ class Player:
         if expected.value == NOW:
             return bool(abs(value - time.time()) < 600)
 
-        is_generated = (
-            expected.tag in GENERATED
-            and len(value) == len(expected.value)
-            and not {value, expected.value} & self._registered
-        )
+        is_free = expected.tag in GENERATED and self._is_of_created
+        is_generated = is_free and len(value) == len(expected.value)
         if is_generated or str(expected.value).startswith("$"):
             return bool(self._chosen.setdefault(expected.value, value) == value)
         return bool(value == expected.value)
