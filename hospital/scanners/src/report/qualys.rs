@@ -95,6 +95,8 @@ struct Table {
     has_ambiguous_date: bool,
     /// Whether a host's results follow its informational rows, which then show no end of them.
     has_late_results: bool,
+    /// Whether they precede them. A file without results shows neither.
+    has_early_results: bool,
     /// The host of the last row, if that is one with a QID.
     last_host: Option<usize>,
     is_in_footer: bool,
@@ -139,6 +141,7 @@ impl Table {
             orders: [true; 2],
             has_ambiguous_date: false,
             has_late_results: false,
+            has_early_results: false,
             last_host: None,
             is_in_footer: false,
             is_damaged: false,
@@ -329,6 +332,7 @@ impl Table {
             return Ok(());
         }
         self.has_late_results |= host.has_basic_information;
+        self.has_early_results |= !host.has_basic_information;
         let Some(severity) = severity_of(get(Column::Severity)) else {
             reported.is_complete = false;
             let name = get(Column::Address);
@@ -433,7 +437,9 @@ impl Table {
             self.draft.refuse_host(position, CONFLICTING_TIMES);
         }
 
-        if let Some(position) = self.last_host.filter(|_| self.has_late_results) {
+        // The format has no mark of its end.
+        let could_results_follow = self.has_late_results || !self.has_early_results;
+        if let Some(position) = self.last_host.filter(|_| could_results_follow) {
             self.draft.hosts()[position].is_complete = false;
             self.draft.warn(NO_END);
         }
@@ -530,7 +536,7 @@ const INTERRUPTIONS: [&str; 2] = ["42432", "86476"];
 
 const NO_RESULTS: Omission = Omission::Skipped("the report has no results for it");
 const NO_END: &str = "nothing shows that the file is not cut within its last host, so missing rows \
-    resolve nothing of that one";
+    resolve nothing of that one: import a report with the column Vuln Status and its fixed rows";
 const UNREADABLE_TIME: &str = "a time of it cannot be read: download the report again";
 const CONFLICTING_TIMES: &str =
     "the file's dates are in the future, or begin now with the month and now with the day";

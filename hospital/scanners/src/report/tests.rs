@@ -364,6 +364,7 @@ fn the_last_host_of_qualys_is_complete_only_if_no_result_could_follow() {
 
     assert!(is_complete(&[result, information]));
     assert!(!is_complete(&[information, result]));
+    assert!(!is_complete(&[information]));
     assert!(is_complete(&[
         information,
         result,
